@@ -8,7 +8,7 @@ const namesByFolder = {
   client: ["finding-back"],
   connectors: ["failed-messages"],
   features: ["large-partition"],
-  "features/backup": ["cuts", "tables"],
+  "features/backup": ["cuts", "tables", "whole-or-not"],
   "features/broadcast": ["broadcast"],
   "features/bucket": [
     "change-search",

@@ -824,7 +824,10 @@ export const verbs: readonly Verb[] = [
         flags: "--replace [time]",
         says: "also overwrite newer changes made before this time (default: now)",
       },
-      { flags: "--prune", says: "also delete the keys that FILE, a whole export, lacks; asks first" },
+      {
+        flags: "--prune",
+        says: "also delete the keys that FILE, a whole export, lacks; asks first",
+      },
       {
         flags: "--function <name>",
         says: "read FILE as CSV, with a key of this function in each row",
@@ -850,7 +853,10 @@ export const verbs: readonly Verb[] = [
         flags: "--encoding <name>",
         says: "CSV: an encoding such as windows-1252 (default: UTF-8 or UTF-16)",
       },
-      { flags: "--yes", says: "do not ask before --prune deletes keys, or --replace empties fields that a CSV file lacks" },
+      {
+        flags: "--yes",
+        says: "do not ask before --prune deletes keys, or --replace empties fields that a CSV file lacks",
+      },
     ],
     examples: [
       ["state import all.ndjson --dry-run", "preview the import"],

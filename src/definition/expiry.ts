@@ -15,7 +15,7 @@ export const expireOperation = "(onExpire)";
  * The call that is kept for a failed `onExpire`. Its input is the time of the expiry. It has a name of
  * its own, because versions before 0.7.0 would run `expireOperation` on any state.
  */
-export const expireAgainOperation = "(onExpire again)";
+export const expireAgainOperation = "(onExpire-again)";
 
 /** Validates the argument of `ctx.expireIn`. @throws LatticeError `invalid_argument` */
 export function checkLifetime(ms: unknown): asserts ms is number {

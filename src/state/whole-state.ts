@@ -34,7 +34,6 @@ import {
   reservedField,
   sharedFieldKey,
   taskRecordsField,
-  timersField,
   versionField,
 } from "./crdt/field-tag.ts";
 import type { OperationList } from "./drafts/operation-list.ts";
@@ -43,7 +42,7 @@ import type { Path } from "./operation.ts";
 import { plainOfCell, recordOf } from "./crdt/plain-node.ts";
 import { nothingSeen } from "./crdt/seen.ts";
 import type { FieldShape } from "./drafts/state-shape.ts";
-import { loadMarkIn, rowsOf, tablesOf, type Load, type LoadMark } from "./whole-tables.ts";
+import { loadMarkIn, rowsOf, tablesOf, type Load } from "./whole-tables.ts";
 import { loadedYjs } from "./yjs.ts";
 
 /**
@@ -73,7 +72,7 @@ export interface WholeState {
    * @default false
    */
   readonly isAlive?: boolean;
-  /** Set if the tables are not among the fields, but follow in later commits. */
+  /** Set if the tables are not among the fields, but are loaded apart from them. */
   readonly load?: Load;
   /**
    * The keys of the kept fields that are too large to be written again, as `adoptionOf` finds them.
@@ -139,10 +138,9 @@ export function adoptionOf(
   state: WholeState,
   { known, before }: { readonly known: readonly FieldShape[]; readonly before: HybridTime },
 ): WholeState | Exclude<Adoption, "written"> {
-  const { about, changedAt, document = [], load } = state;
-  const fields = firstFieldsOf(state);
+  const { about, changedAt, document = [], load, fields } = state;
   if (entity.hybridTime === 0)
-    return Object.keys(fields).length + document.length === 0 ? "same" : { ...state, fields };
+    return Object.keys(fields).length + document.length === 0 && !load ? "same" : state;
   const sparing = { ...state, ...sparedIn(entity, state) };
   const all = { ...comparedFields(entity, sparing, known), ...sharedOf(entity.documents) };
   const present = isKept(versionField, state) ? without(all, [versionField]) : all;
@@ -174,22 +172,6 @@ function sparedIn({ contents }: Entity, state: WholeState): Pick<WholeState, "sp
 /** Spells out version 1, which is stored only where older code has lowered the version. */
 function versioned(fields: Fields): Fields {
   return { [versionField]: 1, ...fields };
-}
-
-/** The fields that make an entity act by itself. A load writes them last. */
-const scheduledFields = [timersField, expiryField, taskRecordsField, failedTasksField];
-
-export function scheduledIn(fields: Fields): Fields {
-  return Object.fromEntries(
-    Object.entries(fields).filter(([field]) => scheduledFields.includes(field)),
-  );
-}
-
-/** The fields that a state's first commit writes. Without a load, that is its only commit. */
-function firstFieldsOf({ fields, changedAt, load }: WholeState): Fields {
-  if (load === undefined) return fields;
-  const mark = { id: load.id, changedAt } satisfies LoadMark;
-  return { ...without(fields, scheduledFields), [reservedField]: mark };
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Tables as part of a whole state (`whole-state.ts`). Small ones are fields like maps. Large ones
- * take a *load*: several commits, between which the entity is a placeholder that refuses calls.
+ * take a *load*, whose rows gather at the primary first (`staged-rows.ts`).
  */
 import { crdt } from "../definition/kinds.ts";
 import type { HybridTime } from "../model/time.ts";
@@ -21,7 +21,7 @@ export interface PartRows {
   readonly rows: () => Iterable<StoredRow>;
 }
 
-/** Announces the tables whose rows follow a whole state in later commits. */
+/** Announces the tables whose rows travel apart from a whole state. */
 export interface Load {
   readonly id: string;
   /** The number of rows of each part. */
@@ -30,8 +30,8 @@ export interface Load {
   readonly hasRows: boolean;
 }
 
-/** What a placeholder stores about the load that is filling it. */
-export interface LoadMark {
+/** Versions before 0.7.0 made a key a placeholder during a load, and stored this in it. */
+interface LoadMark {
   readonly id: string;
   /** The timestamp of the state that is being loaded. */
   readonly changedAt: HybridTime;

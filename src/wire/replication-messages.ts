@@ -92,7 +92,7 @@ export interface Commit {
 /**
  * The kinds of special commit (the rules are in `replication/README.md`):
  * - `begin`: a replica serving without a majority creates an entity that its copy did not hold;
- * - `whole`: a whole entity to merge, from a separately created cluster (rule 20);
+ * - `whole`: a whole entity to merge, from a separately created cluster (rule 20), or with the rows of a large import;
  * - `reap`: an entity that was deleted long ago is removed permanently;
  * - `transaction`: an atomic group of commits to several entities (rule 32). A log stores the
  *   individual commits rather than the group;

@@ -419,3 +419,30 @@ function sorted(lines: string, without?: string): string[] {
     .filter((line) => !line.includes(`"key":"${String(without)}"`))
     .sort();
 }
+
+test("--prune deletes what a whole export lacks, asks first, and refuses any other file", async (t) => {
+  const [from, to] = [await start(), await start()];
+  t.after(() => Promise.all([from.stop(), to.stop()]));
+  for (const key of ["ann", "cy"]) await cartOf(from, key).add("tea");
+  await cartOf(to, "bob").add("tea");
+  const keys = async () => [...keysIn((await run(to, "export")).stdout)].sort();
+  const refusal = async (...flags: string[]) => {
+    const { how, stderr } = await run(to, "import", "move.ndjson", "--prune", ...flags);
+    assert.deepEqual([how, await keys()], [2, ["bob"]]);
+    return stderr;
+  };
+  const file = path.join(folder, "move.ndjson");
+  await resultOf(from, "export", file);
+  assert.match(await refusal(), /deletes 1 key .* such as cart\/bob.* add --yes/);
+  await truncate(file, (await readFile(file, "utf8")).indexOf("\n") + 1);
+  assert.match(await refusal("--yes"), /was truncated or changed/);
+  await resultOf(from, "export", file, "--functions", "cart");
+  assert.match(await refusal("--yes"), /needs a whole export/);
+
+  await resultOf(from, "export", file);
+  const dry = await run(to, "import", file, "--prune", "--dry-run");
+  assert.match(dry.stdout, /2 keys would be written, .* 1 would be deleted/);
+  assert.deepEqual(await keys(), ["bob"]);
+  assert.match((await run(to, "import", file, "--prune", "--yes")).stdout, /1 deleted/);
+  assert.deepEqual(await keys(), ["ann", "cy"]);
+});

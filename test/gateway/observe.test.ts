@@ -67,8 +67,8 @@ test("no admin route shows an observer what an operator sees of users", async ()
   const stuckTransactions = { count: 1, problem: "stuck (patient/secret-root)", advice: "" };
   for (const node of nodes) node.parts.hooks.status.push(() => ({ stuckTransactions }));
 
-  const { message } = await ask(nodes[0]!, "nothing", scraper).then(assert.fail, (error) => error);
-  const pages: string[] = message.split("there is ").at(-1).split(", ");
+  const message = await ask(nodes[0]!, "nothing", scraper).then(String, String);
+  const pages = message.split("there is ").at(-1)!.split(", ");
   assert.ok(pages.includes("doctor"), message);
   for (const page of pages.filter((name) => name !== "events"))
     for (const path of [page, `${page}/patient`])

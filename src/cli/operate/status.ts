@@ -42,7 +42,8 @@ export const run: RunVerb = async (invocation, terminal) => {
     const refused = counted(view.refusedSendCount, "refused send");
     terminal.comment(`${terminal.paint("yellow", "●")} ${refused} to retry or discard`);
   }
-  if (view.evictedRefusalCount !== undefined) terminal.comment(evictedNote(view.evictedRefusalCount));
+  if (view.evictedRefusalCount !== undefined)
+    terminal.comment(evictedNote(view.evictedRefusalCount));
   const whenHealthy = hasRefused ? "failed" : "top";
   terminal.next([view.healthy ? whenHealthy : "timeline", ...givenNode(invocation)]);
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;

@@ -59,10 +59,7 @@ const batchesAtOnce = 4;
  * This limits memory use on the nodes.
  */
 const longLineLength = 16 * 1024 * 1024;
-/**
- * A batch that is sent again starts its large tables over, so a slow node is waited for. The wait ends
- * after five minutes, which is as long as `fetch` waits for an answer.
- */
+/** A batch that is sent again starts its large tables over, so a slow node is waited for. */
 const silence: Silence = { msMax: 60_000, advice: ": start it again, or name another (--node)" };
 
 export class LineWriter {

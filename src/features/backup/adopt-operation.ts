@@ -25,6 +25,7 @@ import { hasClaims, type Claims } from "../unique/claims.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { stateBounds } from "./key-size.ts";
 import { adoptState, type LoadStep } from "./load-rows.ts";
+import type { StagedLoads } from "./staged-loads.ts";
 
 export const adoptOperation = "(adopt)";
 
@@ -57,6 +58,7 @@ export interface AdoptInput {
  */
 export function adoptionOperation(
   services: Runtime,
+  staged: StagedLoads,
   holdTimers: (name: EntityName) => void,
 ): TurnOperation {
   const { depthMax, nodesMax } = stateBounds;
@@ -76,10 +78,11 @@ export function adoptionOperation(
       const state = replacing(input.state, turn, services);
       const { isDryRun, load } = input;
       const before = isTaken ? input.before : cutoffForAbsent(turn, input, services);
-      const adoption = adoptState(draft, state, { before, isDryRun, load });
+      const adoption = adoptState(draft, state, { before, isDryRun, load, staged });
       if (adoption !== "written") return adoption;
-      if (!isDryRun && load?.isLast !== false) finish(turn, input);
-      return secureClaims(turn, services, state, input);
+      const writes = !isDryRun && load?.isLast !== false;
+      if (writes) finish(turn, input);
+      return secureClaims(turn, services, state, writes);
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
@@ -94,10 +97,11 @@ export function adoptionOperation(
  */
 function cutoffForAbsent(
   { operation, name, draft }: Turn,
-  { state, before, isDryRun }: AdoptInput,
+  { state, before, isDryRun, load }: AdoptInput,
   { expiryNow }: Runtime,
 ): HybridTime {
-  if (state.changedAt > 0 || !isLive(state, expiryNow())) return before;
+  if (state.changedAt > 0 || !isLive({ ...state, ...(load && { load }) }, expiryNow()))
+    return before;
   const hasOnExpire = operation.function.operations.has(expireOperation);
   if (hasOnExpire && !isDryRun && draft!.entity.expiryTimer(expireOperation) !== undefined)
     throw new LatticeError("unavailable", `${name} has expired, and its onExpire has yet to run`);
@@ -129,11 +133,10 @@ function secureClaims(
   turn: Turn,
   services: Runtime,
   { fields, about }: WholeState,
-  { isDryRun }: AdoptInput,
+  writes: boolean,
 ): AdoptResult | Promise<AdoptResult> {
   const claims = fields[claimsField] as Claims | undefined;
-  if (claims !== undefined && !isDryRun)
-    return acquire(turn, services, claims).then(() => "written");
+  if (claims !== undefined && writes) return acquire(turn, services, claims).then(() => "written");
   const areKept = about?.includes(claimsField) === false && hasClaims(turn.draft!.entity);
   return areKept ? "claims kept" : "written";
 }

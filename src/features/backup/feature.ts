@@ -11,6 +11,7 @@ import { cutOperation, HeldCuts } from "./held-cuts.ts";
 import { batchOperation, loadOperation } from "./load-rows.ts";
 import { placeholderHooks } from "./placeholders.ts";
 import { restorationOperation, restoreOperation } from "./restore-key.ts";
+import { StagedLoads } from "./staged-loads.ts";
 import { endCut, keepCut, takeCut, type Cut } from "./take-cut.ts";
 
 export interface Backups extends Hooks {
@@ -27,12 +28,17 @@ export const backupFeature: Feature<Backups> = (runtime) => {
   const timers = runtime.use(timersFeature).driver;
   const cuts = new HeldCuts(runtime);
   const loads = new Set<string>();
+  const staged = new StagedLoads(runtime);
   const placeholders = placeholderHooks(runtime);
   let isDraining = false;
   return {
     ...placeholders,
     cuts,
     loads,
+    onPartition: (partition, leads) => {
+      placeholders.onPartition(partition);
+      if (!leads) staged.partitionEnded(partition);
+    },
     onNode: ({ type }) => void (isDraining ||= type === "draining"),
     pendingWork: () => {
       if (loads.size > 0) return "writes the rows of a key";
@@ -44,13 +50,14 @@ export const backupFeature: Feature<Backups> = (runtime) => {
     keepCut: (id) => keepCut(runtime, id),
     endCut: (id) => endCut(runtime, id),
     operations: {
-      [adoptOperation]: adoptionOperation(runtime, (name) => timers.hold(name)),
-      [restoreOperation]: restorationOperation(runtime),
-      [loadOperation]: batchOperation(runtime),
+      [adoptOperation]: adoptionOperation(runtime, staged, (name) => timers.hold(name)),
+      [restoreOperation]: restorationOperation(runtime, staged),
+      [loadOperation]: batchOperation(runtime, staged),
       ...answering(cutOperation, ({ input }) => cuts.answer(input)),
     },
     admit: (turn, entity) => {
       if (entity.isReserved) return admitToReserved(turn, runtime);
+      if (staged.holds(entity.name)) return admitToLoading(turn, runtime);
       if (!isDraining || turn.operation.name !== adoptOperation) return undefined;
       const error = turnError(turn, "unavailable", "another cluster takes over: repeat this there");
       return { type: "refused", error };
@@ -62,12 +69,25 @@ export const backupFeature: Feature<Backups> = (runtime) => {
  * Decides whether a call may run on a key that is reserved for a restore in progress. Only the
  * restore or an import may write the key, and only if its owners have free memory.
  */
-function admitToReserved(turn: Turn, { memory }: Runtime): Admission | undefined {
+function admitToReserved(turn: Turn, runtime: Runtime): Admission | undefined {
   const { name } = turn.operation;
   if (name !== restoreOperation && name !== adoptOperation && name !== loadOperation) {
     const error = turnError(turn, "unavailable", `it ${stillReserved}`);
     return { type: "refused", error };
   }
+  return refusalIfFull(turn, runtime);
+}
+
+/** While a key's new rows arrive, its old state can be read, but no handler may change it. */
+function admitToLoading(turn: Turn, runtime: Runtime): Admission | undefined {
+  const { name, isQuery, isInternal } = turn.operation;
+  if (name === loadOperation) return refusalIfFull(turn, runtime);
+  if (isQuery || isInternal) return undefined;
+  const error = turnError(turn, "unavailable", "an import, restore or rewind is replacing it");
+  return { type: "refused", error };
+}
+
+function refusalIfFull(turn: Turn, { memory }: Runtime): Admission | undefined {
   const full = memory.fullOwner(turn.request.address.partition, false);
   if (full === undefined) return undefined;
   const message = `${full} has no memory left for it: add a node, or give the nodes more memory`;

@@ -1,24 +1,24 @@
 /**
- * Writes a key whose tables are too large for one commit (`README.md`, "Tables"). The first commit
- * writes the other fields and marks the key as a placeholder, each further one adds a batch of
- * rows, and the last removes the mark.
+ * Writes a key whose tables are too large for one call (`README.md`, "Tables"). The first step
+ * only asks whether to write, batches of rows then gather at the primary, and the last step replaces
+ * the key in one commit.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
+import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { isTableField } from "../../state/crdt/field-tag.ts";
 import type { Draft } from "../../state/draft.ts";
-import { ParkedSends } from "../../state/envelope/parked-sends.ts";
-import { holdsRows, parkedPart, partSize, sendsIn } from "../../state/load-parts.ts";
-import { scheduledIn, type Adoption, type WholeState } from "../../state/whole-state.ts";
-import { loadMarkIn, type Load, type PartRows, type StoredRow } from "../../state/whole-tables.ts";
+import { holdsRows } from "../../state/load-parts.ts";
+import type { Adoption, WholeState } from "../../state/whole-state.ts";
+import type { Load, PartRows, StoredRow } from "../../state/whole-tables.ts";
 import { stateBounds } from "./key-size.ts";
+import type { StagedLoads } from "./staged-loads.ts";
 import { batchesOf } from "./table-rows.ts";
 
 export const loadOperation = "(load-rows)";
@@ -55,7 +55,7 @@ interface LoadedKey {
 }
 
 /**
- * Writes a key with large tables. After a failure, the key refuses calls until this is repeated.
+ * Writes a key with large tables. After a failure, the key has all of its old state or all of the new.
  * @param write imports or restores the rest of the key, by way of `adoptState`
  */
 export async function loadKey<Outcome extends string>(
@@ -97,52 +97,47 @@ async function sendRows(
 }
 
 /** Creates the operation that adds or compares one batch at the primary. It is safe to repeat. */
-export function batchOperation({ registry }: Runtime): TurnOperation {
+export function batchOperation({ registry }: Runtime, staged: StagedLoads): TurnOperation {
   const { depthMax, nodesMax } = stateBounds;
   const accept = (draft: Draft, { request }: Turn): boolean => {
     // Only nodes send this operation, so its input is trusted.
     const input = decodeValue(request.input, depthMax, nodesMax) as Value & RowsInput;
     const { id, field, offset, rows } = input;
-    const { entity } = draft;
-    if (id === null) return holdsRows(entity, field, rows);
-    if (draft.isFork || loadMarkIn(entity.contents)?.id !== id) return false;
-    const size = partSize(entity, field);
-    if (size === offset) addRows(draft, input);
+    if (id === null) return holdsRows(draft.entity, field, rows);
+    const gathered = staged.rowsOf(id, draft);
+    const size = gathered?.sizeOf(field) ?? -1;
+    if (size === offset) gathered!.add(field, rows);
     return size >= offset;
   };
   return draftOperation(registry, accept, { mayCreate: true });
 }
 
-/**
- * Writes a whole state into a draft, either at once or as a step of a load. A load that another
- * has replaced ends as `later`.
- * @throws LatticeError `unavailable` if a load has to begin again
- */
-export function adoptState(
-  draft: Draft,
-  state: WholeState,
-  options: Parameters<Draft["adopt"]>[1] & { readonly load?: LoadStep | undefined },
-): Adoption {
-  const { load } = options;
-  if (load === undefined) return draft.adopt(state, options);
-  const { entity } = draft;
-  if (draft.isFork)
-    throw new LatticeError("unavailable", `${entity.name} has no majority of its owners`);
-  if (!load.isLast) return draft.adopt({ ...state, load }, options);
-  const mark = loadMarkIn(entity.contents);
-  if (mark !== undefined && mark.id !== load.id) return "later";
-  const sizes = Object.entries(load.sizes);
-  if (mark === undefined || sizes.some(([field, size]) => partSize(entity, field) !== size))
-    throw new LatticeError("unavailable", `writing the rows of ${entity.name} was interrupted`);
-  draft.continueLoad(scheduledIn(state.fields), "last");
-  return "written";
+interface AdoptOptions {
+  readonly before: HybridTime;
+  readonly isDryRun: boolean;
+  readonly load?: LoadStep | undefined;
+  readonly staged: StagedLoads;
 }
 
-function addRows(draft: Draft, { field, rows }: RowsInput): void {
-  draft.continueLoad(isTableField(field) ? { [field]: Object.fromEntries(rows) } : {}, "more");
-  if (field === parkedPart) {
-    const parked = sendsIn(rows).reduce((all, send) => all.with(send), ParkedSends.none);
-    draft.adoptEnvelope({ parked, records: [], entries: [], failed: [], apart: {} });
-  } else if (!isTableField(field))
-    for (const [key, value] of rows) draft.failedTaskRecords.set(field, key, value);
+/**
+ * Writes a whole state into a draft, either at once or as a step of a load.
+ * @throws LatticeError `unavailable` if a load has to begin again
+ */
+export function adoptState(draft: Draft, state: WholeState, options: AdoptOptions): Adoption {
+  const { load, staged, before, isDryRun } = options;
+  if (load === undefined) return draft.adopt(state, options);
+  const { name } = draft.entity;
+  if (draft.isFork) throw new LatticeError("unavailable", `${name} has no majority of its owners`);
+  if (!load.isLast) {
+    const adoption = draft.adopt({ ...state, load }, { before, isDryRun: true });
+    if (adoption === "written" && !isDryRun) staged.begin(load.id, draft);
+    return adoption;
+  }
+  const rows = staged.rowsOf(load.id, draft);
+  staged.end(load.id);
+  const sizes = Object.entries(load.sizes);
+  if (rows === undefined || sizes.some(([field, size]) => rows.sizeOf(field) !== size))
+    throw new LatticeError("unavailable", `writing the rows of ${name} was interrupted`);
+  // The key may have changed since its rows were compared.
+  return draft.adopt({ ...state, load: { ...load, hasRows: false } }, { before, isDryRun, rows });
 }

@@ -32,6 +32,7 @@ import {
   type Loading,
   type LoadStep,
 } from "./load-rows.ts";
+import type { StagedLoads } from "./staged-loads.ts";
 import type { ImageEntry } from "./state-entry.ts";
 import { splitImage } from "./table-rows.ts";
 import { hasIntent } from "../../state/envelope/ledger.ts";
@@ -101,7 +102,7 @@ export async function restoreKey(
 }
 
 /** Creates the operation that serves `restoreKey` at the primary. */
-export function restorationOperation(runtime: Runtime): TurnOperation {
+export function restorationOperation(runtime: Runtime, staged: StagedLoads): TurnOperation {
   const { registry, values, clusterNow } = runtime;
   const restore = (draft: Draft, turn: Turn): Restoration | Promise<Restoration> => {
     const { request, operation } = turn;
@@ -117,13 +118,17 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
         image,
         receipts,
         load,
+        staged,
         fields,
         now: clusterNow(),
         values,
         hasOnExpire: operation.function.operations.has(expireOperation),
       });
       // A placeholder gets its values too, so that no key which is restored earlier can take them.
-      const isWritten = outcome === "written" || (outcome === "reserved" && step === "reserve");
+      const isWritten =
+        outcome === "written"
+          ? load?.isLast !== false
+          : outcome === "reserved" && step === "reserve";
       const claims = isWritten ? claimsAtStake(saved) : {};
       if (Object.keys(claims).length === 0) return outcome;
       return acquire(turn, runtime, claims).then(() => outcome);
@@ -136,6 +141,7 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
 
 /** A request to restore a key, plus the facts that the primary adds. */
 interface Restoring extends RestoreInput {
+  readonly staged: StagedLoads;
   /** The state fields that the function declares. Empty if it is not defined on this node. */
   readonly fields: StateShape["fields"];
   /** The cluster's time, in milliseconds since the epoch. */
@@ -182,10 +188,10 @@ function reserve(draft: Draft, { hybridTime }: Entity): Restoration {
 
 function write(draft: Draft, saved: Entity, restoring: Restoring): Adoption {
   const { entity } = draft;
-  const { load } = restoring;
+  const { load, staged } = restoring;
   if (saved.stateBytes > 0 || load !== undefined || entity.isReserved) {
     const state = { ...wholeStateOf(saved, restoring.fields), isAlive: !saved.dead };
-    const adoption = adoptState(draft, state, { ...always, load });
+    const adoption = adoptState(draft, state, { ...always, load, staged });
     if (adoption !== "written" || load?.isLast === false) return adoption;
   } else if (entity.hybridTime > 0) return entity.stateBytes > 0 ? "later" : "same";
   else if (saved.dead) draft.delete();

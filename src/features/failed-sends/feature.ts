@@ -40,7 +40,11 @@ export const failedSendsFeature = (runtime: Runtime) => {
     },
     // A packed key's failed sends must be in the index, so a new primary reads it at once.
     upkeepAt: (_, { hasFailedSends }) => (hasFailedSends ? -Infinity : Infinity),
-    reports: { refusedCount: () => index.count, lostSendCount: () => index.lostCount, evictedRefusalCount: () => index.evictedCount },
+    reports: {
+      refusedCount: () => index.count,
+      lostSendCount: () => index.lostCount,
+      evictedRefusalCount: () => index.evictedCount,
+    },
     metrics: () => [
       {
         name: "refused_sends",

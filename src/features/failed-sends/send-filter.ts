@@ -31,7 +31,9 @@ export function kindOf(sender: EntityName, send: FailedSend): SendKind {
   // Only a timer's call to its own key is parked by the very commit that adds it.
   const isTimer =
     send.failedAt === send.hybridTime && sender === entityName(send.functionName, send.key);
-  return isTimer || send.operation === expireAgainOperation ? "timer" : kindOfOperation(send.operation);
+  return isTimer || send.operation === expireAgainOperation
+    ? "timer"
+    : kindOfOperation(send.operation);
 }
 
 function kindOfOperation(operation: string): SendKind {

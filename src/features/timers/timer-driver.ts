@@ -218,7 +218,11 @@ export class TimerDriver {
     if (accident === undefined) return;
     if (timer.operation === expireOperation) {
       const input = encodeValue(timer.at).slice();
-      return parkCall(draft, { functionName, key, operation: expireAgainOperation, input }, accident);
+      return parkCall(
+        draft,
+        { functionName, key, operation: expireAgainOperation, input },
+        accident,
+      );
     }
     if (timer.every !== undefined || isInternalName(timer.operation)) return;
     const { operation, input, principal } = timer;

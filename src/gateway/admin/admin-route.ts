@@ -55,6 +55,7 @@ import type { TaskAction } from "../../views/task-views.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { streamHeaders } from "../event-stream.ts";
 import { checkMethod } from "../router.ts";
+import { jsonWithBeats } from "../slow-answer.ts";
 import { copiesOf } from "../views/copies.ts";
 import { doctorOf } from "../views/doctor.ts";
 import { failedQueryOf } from "../views/failed-query.ts";
@@ -96,7 +97,11 @@ const questions: Readonly<Record<string, Page>> = {
   stats: (node, request) => json(statsFor(node, request)),
   where: (node, _, [functionName = "", ...key]) => json(node.where(functionName, key.join("/"))),
   events: (node, { principal }) =>
-    eventLines(node.events(), new Visibility(principal, node.registry), node.parts.foundation.platform.timers),
+    eventLines(
+      node.events(),
+      new Visibility(principal, node.registry),
+      node.parts.foundation.platform.timers,
+    ),
   export: (node, request, [partition = ""]) => exportPartition(node, request, partition),
   past: async (node, request) => json(await pastOf(node, request)),
   "last-change": async (node, request) => json(await lastChangeOf(node, request)),
@@ -169,14 +174,14 @@ const orders: Readonly<Record<string, Page>> = {
     }),
   cancel: async (node, { query }, name) =>
     json({ cancelled: await cancel(node, name.join("/"), query) }),
-  import: async (node, request) => json(await importLines(node, request)),
+  import: (node, request) => slowJson(node, importLines(node, request)),
   job: async (node, request) => json(await answerJob(node, request)),
   generation: ({ parts }) => {
     parts.fence.begin();
     return json({});
   },
   cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
-  restore: async (node, request) => json(await restoreLines(node, request)),
+  restore: (node, request) => slowJson(node, restoreLines(node, request)),
   rewind: async (node, request) => json(await rewind(node, request)),
   resume: async (node) => json({ wasHeld: await node.bucket.resume() }),
   deploy: async (node, request) => json(await deploy(node, request)),
@@ -265,6 +270,10 @@ function statsFor(node: LatticeNode, { query, principal }: AdmittedRequest): Nod
     return top === undefined ? each : { ...each, top };
   });
   return { ...stats, functions };
+}
+
+function slowJson({ parts }: LatticeNode, work: Promise<object>): Promise<HttpAnswer> {
+  return jsonWithBeats(parts.foundation.platform.timers, work);
 }
 
 function json(data: unknown, status = 200): HttpAnswer {

@@ -5,7 +5,11 @@ import type { Timers } from "../../platform/platform.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import { keepAlive, keepAliveMs, streamHeaders } from "../event-stream.ts";
 
-export function eventLines(events: AsyncIterableIterator<NodeEvent>, visibility: Visibility, timers: Timers): HttpAnswer {
+export function eventLines(
+  events: AsyncIterableIterator<NodeEvent>,
+  visibility: Visibility,
+  timers: Timers,
+): HttpAnswer {
   return {
     status: 200,
     headers: streamHeaders,
@@ -41,7 +45,10 @@ class EventLines implements AsyncIterator<string> {
     if (event === undefined) return { value: keepAlive, done: false };
     this.#next = undefined;
     if (event.done === true) return { value: undefined, done: true };
-    return { value: `data: ${JSON.stringify(this.#visibility.event(event.value))}\n\n`, done: false };
+    return {
+      value: `data: ${JSON.stringify(this.#visibility.event(event.value))}\n\n`,
+      done: false,
+    };
   }
 
   async return(): Promise<IteratorResult<string>> {

@@ -64,7 +64,9 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     bucketNowOf(node),
     survey(node, "misfits"),
   ]);
-  const troubles = troublesOf(members, health, new Visibility(principal, node.registry)).map((trouble) => ({ isGood: false, ...trouble }));
+  const troubles = troublesOf(members, health, new Visibility(principal, node.registry)).map(
+    (trouble) => ({ isGood: false, ...trouble }),
+  );
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
   const statuses = [...health.values()].map(({ status }) => status);
   const slow = slowReadRemarks(statuses);

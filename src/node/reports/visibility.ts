@@ -96,7 +96,9 @@ export class Visibility {
     if (event.type === "outbox.failed") {
       const { sender, target, message } = event;
       const names = { sender: this.#nameOf(sender), target: this.#nameOf(target) };
-      return { ...event, ...names, message: messageOf(target, message) };
+      // The id of the call contains its sender's name.
+      const call = this.seesName(sender) ? event.call : "";
+      return { ...event, ...names, call, message: messageOf(target, message) };
     }
     if (event.type === "timer.failed") {
       const { entity, id, message } = event;

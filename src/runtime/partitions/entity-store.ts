@@ -18,8 +18,9 @@ import { Entity } from "../../state/entity.ts";
 import type { CallName } from "../../state/envelope/call-record.ts";
 import { callKey } from "../../state/forks/logged-commit.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
-import { deltaBytesOf, transactionOf } from "../../wire/transaction.ts";
+import { deltaBytesOf, transactionOf, withDelta } from "../../wire/transaction.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
+import { WholeCommit } from "../../state/staged-rows.ts";
 import { wakeCost } from "./intake.ts";
 import type { Partitions } from "./partitions.ts";
 import type { PeerBook } from "./peer-book.ts";
@@ -99,7 +100,9 @@ export class EntityStore implements Store {
   }
 
   commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void {
-    if (acks !== "durable" && this.#commitAlone(address, commit)) turn.confirmed(alone);
+    if (commit instanceof WholeCommit)
+      this.#append(address, withDelta({ ...commit, kind: "whole" }, commit.image), acks, turn);
+    else if (acks !== "durable" && this.#commitAlone(address, commit)) turn.confirmed(alone);
     else this.#append(address, commit, acks, turn);
   }
 

@@ -50,11 +50,10 @@ test("failed tasks and sends are restored in small steps, once, also after an in
   const saved = cutEntryOf(old.entity(), 0)!;
   const { caller } = anew.node.parts;
   const change = caller.change.bind(caller);
-  let stopsAt = 10;
+  let [count, stopsAt] = [0, 8];
   caller.change = (...args) => {
     assert.ok(encodeValue(checkValue(args[2], "input")).length < 300_000);
-    const count = anew.node.status().entities && anew.entity().outbox.parked.sends.count;
-    return count > stopsAt ? Promise.reject(new Error("cut off")) : change(...args);
+    return ++count > stopsAt ? Promise.reject(new Error("cut off")) : change(...args);
   };
   const restore = () =>
     anew.time.settled(anew.node.restoreKey(saved, { step: "reserve", backup: "b" }));

@@ -69,6 +69,12 @@ async function started(ids = ["a"]) {
       time.settled(node.writeState(await parse(line), how)),
     restore: async (line: string, step: RestoreOptions["step"]) =>
       time.settled(node.restoreKey((await parse(line)) as ImageEntry, { step, backup: "b" })),
+    /** Makes the key what 0.6.0 made it during a load. */
+    leaveHalfWritten() {
+      const fields = { "x/": { id: "load", changedAt: 0 }, "o/messages": {} };
+      const input = { state: { fields, changedAt: 0 }, before: 0, isDryRun: false };
+      return time.settled(caller.change("room/lobby", "(adopt)", input));
+    },
     /** Runs `event` once, in the middle of the next load. */
     midway(event: () => Promise<unknown>): void {
       const change = caller.change.bind(caller);
@@ -150,12 +156,30 @@ for (const [size, messages] of Object.entries({ small: rowsOf(3), large: many })
   });
 }
 
-test("an interrupted import never passes for whole, and can be repeated", async () => {
+test("an abandoned import leaves its key readable, and frees it within seconds", async () => {
+  const site = await started(["a", "b", "c"]);
+  await site.write(lineWith({ rows: { messages: rowsOf(3) } }));
+  const before = await site.read();
+  site.midway(cutOff);
+  await assert.rejects(site.write(lineWith({ rows: { messages: many } }), always), /cut off/);
+  const ring = (timeoutMs: number) => site.time.settled(site.lobby.with({ timeoutMs }).ring());
+  await assert.rejects(ring(2_000), /is replacing it/);
+  assert.deepEqual([await site.time.settled(site.lobby.size()), await site.read()], [3, before]);
+  await ring(5_000);
+});
+
+test("a slow import does not overwrite what a handler has written meanwhile", async () => {
+  const site = await started();
+  site.midway(async () => void (await site.lobby.say(7)));
+  const line = lineWith({ rows: { messages: many }, changedAt: "1970-01-01T00:00:02Z" });
+  assert.deepEqual([await site.write(line), await site.rows()], ["later", [[7, "said"]]]);
+});
+
+test("a key that an earlier release has left half written never passes for whole, and can be imported", async () => {
   const site = await started(["a", "b", "c"]);
   const timers = [{ id: "bell", handler: "ring", at: "2001-01-01T00:00:00Z" }];
   const line = lineWith({ rows: { messages: many }, timers });
-  site.midway(cutOff);
-  await assert.rejects(site.write(line), /cut off/);
+  await site.leaveHalfWritten();
   for (const use of [() => site.time.settled(site.lobby.size()), site.read, site.backUp])
     await assert.rejects(use(), /repeat the import/);
   await site.write(lineWith({ key: "other", state: { rings: 1 } }));
@@ -183,8 +207,10 @@ test("an interrupted import never passes for whole, and can be repeated", async 
 
 test("an operator can delete a key in the middle of its import", async () => {
   const site = await started();
+  const dated = (second: number) => ({ changedAt: `1970-01-01T00:00:0${second}Z` });
+  await site.write(lineWith({ rows: { messages: rowsOf(3) }, ...dated(1) }));
   site.midway(() => site.node.parts.caller.change("room/lobby", "(delete)", null));
-  await site.write(lineWith({ rows: { messages: many } })).catch(() => undefined);
+  assert.equal(await site.write(lineWith({ rows: { messages: many }, ...dated(2) })), "later");
   assert.equal(await site.time.settled(site.lobby.size()), 0);
   assert.equal(site.node.parts.hooks.reports.placeholders!().count, 0);
 });
@@ -200,7 +226,9 @@ test("an interrupted restore can be resumed, in either pass", async () => {
     if (step === "begin") await anew.restore(saved, "reserve");
     anew.midway(cutOff);
     await assert.rejects(anew.restore(saved, step), /cut off/);
-    await assert.rejects(anew.time.settled(anew.lobby.size()), /--resume/);
+    const size = anew.time.settled(anew.lobby.size());
+    if (step === "begin") await assert.rejects(size, /--resume/);
+    else assert.equal(await size, 0);
     assert.equal(await anew.restore(saved, "ask"), "reserved");
     if (step === "begin") assert.equal(await anew.restore(saved, "reserve"), "reserved");
     assert.equal(await anew.restore(saved, step), "written");
@@ -218,8 +246,7 @@ test("a key that is partly imported is left out of searches, and counted", async
     return [sum, leftOut?.examples];
   };
   const line = lineWith({ rows: { messages: many } });
-  site.midway(cutOff);
-  await assert.rejects(site.write(line), /cut off/);
+  await site.leaveHalfWritten();
   assert.deepEqual(await total(), [0, [{ key: "lobby", reason: "import" }]]);
   await site.write(line);
   assert.deepEqual(await total(), [many.length, undefined]);
@@ -243,7 +270,6 @@ test("of two overlapping imports of a key, the later state wins whole", async ()
     const other = { function: "room", key: "lobby", state: {}, rows: { messages: many.slice(9) } };
     site.midway(() => site.node.writeState({ ...other, changedAt }));
     const line = lineWith({ rows: { messages: many }, changedAt: "1970-01-01T00:00:02Z" });
-    if (wanted !== many) await assert.rejects(site.write(line), { retryable: true });
     assert.equal(await site.write(line), wanted === many ? "written" : "later");
     assert.deepEqual(await site.rows(), wanted);
   }

@@ -1,6 +1,7 @@
 /** Failed work is kept or counted, never neither. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Client } from "../../../src/client/client.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { failedQueryOf } from "../../../src/gateway/views/failed-query.ts";
 import { failedOf } from "../../../src/gateway/views/failed.ts";
@@ -28,7 +29,7 @@ async function open() {
         ctx.send(show, "tonight").add(seats);
         ctx.expireIn(5_000);
       },
-      watch: (ctx): void => void ctx.whileConnected("leave"),
+      enter: (ctx): void => void ctx.whileConnected("leave"),
       leave(ctx) {
         check();
         ctx.send(show, "tonight").add(100);
@@ -51,11 +52,12 @@ async function open() {
     buggify: { lapsedKeptMs: 10_000 },
   });
   const node = () => [...cluster.nodes.values()][0]!.node;
-  const all = () => [...cluster.nodes.values()].flatMap((each) => each.node.failedSends());
+  const all = () => [...cluster.nodes.values()].flatMap((each) => each.node.failedSends({}));
   const request = { path: ["failed"], query: "", principal: anybody } as never;
   return {
     cluster,
     code,
+    functions,
     node,
     hold: (key: string) => node().get<typeof hold>("hold", key),
     taken: () => cluster.settled(node().get<typeof show>("show", "tonight").taken()),
@@ -103,7 +105,9 @@ test("a failed whileConnected can be retried", async () => {
   await using stage = await open();
   const { cluster } = stage;
   const client = await cluster.client("user", ["a"]);
-  await cluster.settled((client.get("hold", "ann") as never as { watch(): Promise<void> }).watch());
+  await cluster.settled(
+    (client as unknown as Client<typeof stage.functions>).get("hold", "ann").enter(),
+  );
   await cluster.settled(client.close());
   await cluster.sleep(15_000);
   stage.code.isBroken = false;
@@ -119,7 +123,7 @@ test("dropped refusals are counted, also after a crash, and leave the cluster he
   const overview = () => cluster.settled(overviewOf(stage.node(), anybody));
   const { healthy, refusedSendCount, evictedRefusalCount } = await overview();
   assert.deepEqual([healthy, refusedSendCount, evictedRefusalCount], [true, 128, 172]);
-  const [host] = [...cluster.nodes].find(([, { node }]) => node.failedSends().length > 0)!;
+  const [host] = [...cluster.nodes].find(([, { node }]) => node.failedSends({}).length > 0)!;
   cluster.crash(host);
   await cluster.sleep(10_000);
   assert.match(failedNotes(await list()).join("\n"), /Not kept: 172 older refusals/);

@@ -9,7 +9,7 @@ const mailer = defineFunction({
   state,
   handlers: {
     async mail(ctx, _: string) {
-      if (ctx.key.startsWith("stuck")) await ctx.sleep(600_000);
+      if (ctx.key.startsWith("stuck")) await new Promise(() => undefined);
       ctx.state.count.add(1);
     },
   },
@@ -43,7 +43,7 @@ for (const { what, count, length, isOneKey } of kinds) {
     let sentCount = 0;
     const nextKey = (): string => (isOneKey ? "stuck" : `stuck${sentCount++}`);
     const fill = async (each: number): Promise<void> => {
-      for (let round = 0; round < 300; round++)
+      for (let round = 0; round < (each === 1 ? 300 : 20); round++)
         await main.order({ keys: Array.from({ length: each }, nextKey), length });
     };
     await assert.rejects(fill(count), { code: "overloaded" });

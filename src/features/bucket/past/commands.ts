@@ -61,7 +61,7 @@ export class BucketCommands {
     this.#archive = archive;
   }
 
-  /** Whether a rewind is writing. A key with large tables is unusable if that is cut short. */
+  /** Whether a rewind is writing. */
   get isRewinding(): boolean {
     return this.#writeCount > 0;
   }
