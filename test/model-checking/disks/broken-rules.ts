@@ -9,6 +9,8 @@ interface SizedProof extends Proof {
   readonly bounds?: Partial<Bounds>;
 }
 
+const lost = { nodes: 4, replicas: 2, mayLoseOwners: true };
+
 export const proofs: Readonly<Record<Mutant, SizedProof>> = {
   halfBase: {
     promise: "P4",
@@ -114,6 +116,45 @@ export const proofs: Readonly<Record<Mutant, SizedProof>> = {
       receive 2 1; sync 1; sync 2; receive 0 2; crash 1 0; receive 2 0; receive 2 1; restartFull 1;
       link 1 2; receive 2 1; receive 1 2; receive 1 2; receive 2 1; changeOwners 2; crash 1 1;
       crash 0 5`,
+  },
+  foundsWithoutSilent: {
+    promise: "R1",
+    bounds: lost,
+    trace: `cut 0 2; cut 1 2; beginFounding 2; survey 2 2; survey 2 3; survey 2 2; survey 2 3;
+      found 2`,
+  },
+  foundsTwice: {
+    promise: "R1",
+    bounds: lost,
+    trace: `loseOwners; beginFounding 3; beginFounding 2; survey 3 3; survey 2 3; survey 2 4;
+      survey 2 2; survey 3 2; survey 2 4; survey 3 4; survey 3 2; survey 2 3; survey 3 3;
+      survey 3 4; found 3; survey 2 2; found 2`,
+  },
+  noEpoch: {
+    promise: "D1",
+    bounds: lost,
+    trace: `loseOwners; beginFounding 2; survey 2 3; survey 2 2; survey 2 2; survey 2 3;
+      call 4 2; found 2; arrive 4#1; sync 2; loseOwners`,
+  },
+  epochUntold: {
+    promise: "D1",
+    bounds: lost,
+    trace: `loseOwners; beginFounding 2; survey 2 3; survey 2 2; survey 2 2; survey 2 3;
+      call 4 2; found 2; sync 2; loseOwners; beginFounding 3; survey 3 3; survey 3 3;
+      found 3`,
+  },
+  oldCopiesStay: {
+    promise: "D1",
+    bounds: lost,
+    trace: `loseOwners; beginFounding 2; survey 2 3; survey 2 2; survey 2 2; survey 2 3;
+      call 3 2; found 2; arrive 3#1; sync 2; loseOwners`,
+  },
+  oldCopiesAreDropped: {
+    promise: "R2",
+    bounds: lost,
+    trace: `loseOwners; beginFounding 2; survey 2 3; survey 2 2; survey 2 2; survey 2 3;
+      call 4 2; found 2; arrive 4#1; sync 2; loseOwners; beginFounding 3; survey 3 3;
+      survey 3 3; found 3`,
   },
   forgetEarly: { promise: "D1", trace: "run 0; syncSender; deliver; forget; losePower 1 0" },
   sendEarly: { promise: "D2", trace: "run 0; deliver; losePower 0 1" },

@@ -3,7 +3,7 @@ import type { Chance } from "../exploration/chance.ts";
 import { apply } from "./events.ts";
 import { speaksFor } from "./lives.ts";
 import { heal, leaderOf, settle } from "./settle.ts";
-import { nodeOf, type World } from "./world.ts";
+import { epochOf, nodeOf, type World } from "./world.ts";
 
 /** Ends the faults, lets everything come to rest, and says which promise is broken, if any. */
 export function judge(world: World, chance: Chance): string | null {
@@ -32,11 +32,16 @@ function isLostForGood(world: World): boolean {
 function problemOf(world: World): string | null {
   if (world.fault !== null) return world.fault;
   const { copy } = leaderOf(world)!;
+  // A commit's id begins with its term.
+  const isSuperseded = (id: string) => epochOf(parseInt(id)) < epochOf(world.foundedAt);
   for (const id of Object.keys(world.durable)) {
-    if (!(id in copy.commits)) return `D1 the durable commit ${id} is lost`;
+    if (id in copy.commits) continue;
+    if (!isSuperseded(id)) return `D1 the durable commit ${id} is lost`;
+    if (!(id in world.aside)) return `R2 the durable commit ${id} was not set aside`;
   }
   for (const id of Object.keys(world.inMemory)) {
-    if (!(id in copy.commits)) return `P1 the commit ${id} is lost after one crash`;
+    if (!(id in copy.commits) && !isSuperseded(id))
+      return `P1 the commit ${id} is lost after one crash`;
   }
   const calls = Object.values(copy.commits);
   const repeated = calls.find((call, index) => calls.indexOf(call) < index);

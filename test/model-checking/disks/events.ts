@@ -13,6 +13,7 @@ import {
 import { greet } from "./messages.ts";
 import { changeOwners, laggards, nextOwnerStep } from "./owner-changes.ts";
 import { receive } from "./receive.ts";
+import { beginFounding, found, loseOwners, survey } from "./refounding.ts";
 import { advance, run, sendSnapshot, sync } from "./stream.ts";
 import { beginTakeover, mayTakeOver } from "./takeover.ts";
 import { nodeOf, type Call, type Node, type World } from "./world.ts";
@@ -38,6 +39,7 @@ const worldEvents: Record<string, (world: World, a: number, b: number) => boolea
     loseDisk(world, world.nodes[node]!);
     return true;
   },
+  loseOwners,
   cut(world, a, b) {
     if (!world.links[a]![b]!) return false;
     world.links[a]![b] = world.links[b]![a] = false;
@@ -109,6 +111,14 @@ const nodeEvents: Record<string, (world: World, node: Node, other: number) => bo
     const isNews = node.table.join() !== world.table.join();
     node.table = world.table;
     return isNews;
+  },
+  beginFounding,
+  survey,
+  found,
+  abandonFounding(_world, node) {
+    const wasFounding = node.founding !== null;
+    node.founding = null;
+    return wasFounding;
   },
   forget(world, node, gone) {
     forget(world, node, gone);

@@ -23,6 +23,7 @@ const usual: Bounds = {
   gone: -1,
   endsInPowerLoss: false,
   withoutLog: [],
+  mayLoseOwners: false,
   rules: {},
 };
 
@@ -134,6 +135,17 @@ const profiles = {
     bounds: { nodes: 2, replicas: 1 },
     length: 200,
     mix: { weights: { setTable: 3, takeOver: 2 }, full: seed % 3 === 0 ? 1 : 0 },
+  }),
+  /** All owners are lost and forgotten, again and again, and return at any time. */
+  lost: (seed) => ({
+    bounds: {
+      nodes: 4 + (seed % 2),
+      replicas: 2,
+      calls: Array(6).fill(true),
+      mayLoseOwners: true,
+    },
+    length: 300,
+    mix: { weights: { loseDisk: 0, losePower: 0, restart: 1, link: 1, sync: 1, takeOver: 1 } },
   }),
   gone: (seed) => withoutOne(seed, false),
   /** After a power loss no operator must be needed. */

@@ -1,6 +1,7 @@
 /** What a process does with a message. */
 import { append, syncedPosition } from "./log.ts";
 import { tell } from "./messages.ts";
+import { meetEpoch } from "./refounding.ts";
 import {
   acknowledge,
   advance,
@@ -17,6 +18,7 @@ export function receive(world: World, node: Node, message: Message): void {
   const source = nodeOf(from);
   node.known[source] = Math.max(node.known[source]!, from);
   if (to !== node.id || from < node.known[source]) return;
+  meetEpoch(world, node, term);
   node.highest = Math.max(node.highest, term);
   switch (message.type) {
     case "snapshot":

@@ -17,6 +17,13 @@ export const mutants = {
   firstServes: "whichever disk is back first serves",
   skipsWitnesses: "nobody is asked who may know better than dead owners without a log",
   countsOnFull: "an owner set may come to depend on processes with full disks",
+  foundsWithoutSilent:
+    "a partition begins anew without the answer of a node that was not forgotten",
+  foundsTwice: "two processes may found a partition at once",
+  noEpoch: "a partition begins anew in the next era, not the next epoch",
+  epochUntold: "the others do not note a new epoch before it begins",
+  oldCopiesStay: "a copy of an earlier epoch takes part in elections",
+  oldCopiesAreDropped: "a copy of an earlier epoch is dropped without being set aside",
   forgetEarly: "a sender forgets a send once the target has it in memory",
   sendEarly: "sends leave before their commit is durable",
 } as const;

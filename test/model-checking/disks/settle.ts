@@ -5,6 +5,7 @@ import { takeAny } from "../exploration/take-any.ts";
 import { apply } from "./events.ts";
 import { greet } from "./messages.ts";
 import { isSettled } from "./owner-sets.ts";
+import { holds } from "./refounding.ts";
 import { mayTakeOver } from "./takeover.ts";
 import { nodeOf, type Node, type World } from "./world.ts";
 
@@ -40,12 +41,23 @@ export function settle(world: World, chance: Chance): boolean {
         if (node.isUp) events.push(...duties(world, node, leader, isIdle));
       }
       if (isIdle) events.push(...repetitions(world));
+      if (isIdle && world.bounds.mayLoseOwners) foundIfLost(world);
       // Now and then, for what is on its way keeps the primary from inviting anybody.
       if (isIdle && chance() < 0.5) greetLeaders(world);
     }
     takeAny(events, chance, (event) => apply(world, event));
   }
   return false;
+}
+
+/** Rule 34, as when an operator repeats `forget`. */
+function foundIfLost(world: World): void {
+  if (world.nodes.some((node) => holds(world, node))) return;
+  const all = [...world.nodes.keys()];
+  for (const node of all) apply(world, ["abandonFounding", node]);
+  apply(world, ["beginFounding", 0]);
+  for (const node of [...all, ...all]) apply(world, ["survey", 0, node]);
+  apply(world, ["found", 0]);
 }
 
 function onTheWay(world: World): Event[] {

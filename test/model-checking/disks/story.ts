@@ -17,7 +17,7 @@ import {
 } from "./world.ts";
 
 const letters = "ABCDEFGH";
-const withoutNode = new Set(["call", "answer", "lose", "setTable", "losePower"]);
+const withoutNode = new Set(["call", "answer", "lose", "setTable", "losePower", "loseOwners"]);
 
 export function tell(world: World, event: Event): string {
   const what = wordsOf(world, event);
@@ -42,7 +42,7 @@ function wordsOf(world: World, [type, a, b]: Event): string {
     return `${processName(to)} receives ${message.type} ${termName(term)} from ${processName(from)}`;
   }
   if (withoutNode.has(type) || type === "arrive") return [type, a, b].join(" ").trimEnd();
-  const isOther = type === "cut" || type === "link" || type === "forget";
+  const isOther = ["cut", "link", "forget", "survey"].includes(type);
   const second = isOther ? letters[Number(b)] : (b ?? "");
   return `${type} ${letters[Number(a)]} ${second}`.trimEnd();
 }

@@ -4,6 +4,7 @@ import { Draw } from "../exploration/draw.ts";
 import type { Event } from "../exploration/machine.ts";
 import { isOpen } from "./events.ts";
 import { laggards, nextOwnerStep } from "./owner-changes.ts";
+import { holds } from "./refounding.ts";
 import { mayTakeOver } from "./takeover.ts";
 import { nodeOf, type Node, type World } from "./world.ts";
 
@@ -84,6 +85,7 @@ export function steer(mix: Mix, chance: Chance): (world: World) => Event | undef
     }
     offerPowerLoss(world, weights, draw);
     offerTable(world, weights, draw);
+    if (world.bounds.mayLoseOwners) offerFounding(world, draw);
     return draw.drawn;
   };
 }
@@ -184,6 +186,20 @@ function offerPowerLoss(world: World, { losePower, rate }: Weights, draw: Draw):
   if (losePower === 0 || !world.nodes.some(({ isUp }) => isUp)) return;
   const kept = world.nodes.map(() => draw.pick(6));
   draw.offer(losePower * rate * 0.15, "losePower", kept.join());
+}
+
+function offerFounding(world: World, draw: Draw): void {
+  if (!world.isLost) draw.offer(0.1, "loseOwners");
+  for (const [self, node] of world.nodes.entries()) {
+    if (!node.isUp || holds(world, node)) continue;
+    if (node.founding === null) {
+      draw.offer(world.isLost ? 1 : 0.05, "beginFounding", self);
+      continue;
+    }
+    draw.offer(4, "survey", self, draw.pick(world.nodes.length));
+    draw.offer(1, "found", self);
+    draw.offer(0.05, "abandonFounding", self);
+  }
 }
 
 function offerTable(world: World, { setTable, rate }: Weights, draw: Draw): void {

@@ -88,6 +88,18 @@ export interface Election {
   readonly asked: ProcessId[];
 }
 
+/** Rule 34: what a process has learnt from the nodes that it has asked. */
+export interface Founding {
+  /** The first answer of each node. */
+  readonly first: Record<string, string>;
+  /** The nodes that have given the same answer again. */
+  readonly second: number[];
+  /** By node: the newest process that any answer has named. */
+  readonly newest: ProcessId[];
+  /** The new epoch's first term, without its process. */
+  term: Term;
+}
+
 /** One attempt of a call, on its way to a node. */
 export interface Request {
   /** Names it among all that are on their way. */
@@ -139,6 +151,7 @@ export interface Node {
   acked: Record<string, Acknowledged>;
   waiting: Waiting[];
   election: Election | null;
+  founding: Founding | null;
   /** An ordinary takeover found that the disks have to speak. */
   mustLeap: boolean;
   /** The stream in which it has learnt that it is no owner; -1 for none. */
@@ -182,6 +195,16 @@ export interface World {
   /** All owners had everything on disk since a disk was lost. */
   mayLoseDisk: boolean;
   leapCount: number;
+  /** All owners have been lost and given up, and no new epoch has begun since. */
+  isLost: boolean;
+  /** By node: the last process that the operator has given up; -1 for none. */
+  readonly givenUp: ProcessId[];
+  /** By node: the highest epoch that a founder has announced to it. */
+  readonly epochs: number[];
+  /** The first term of the latest epoch. */
+  foundedAt: Term;
+  /** The commits of all copies that were set aside. */
+  readonly aside: Record<string, true>;
   /** The first thing that went wrong before the end. */
   fault: string | null;
 }
@@ -199,6 +222,8 @@ export interface Bounds {
   readonly endsInPowerLoss: boolean;
   /** Nodes that keep no log. */
   readonly withoutLog: readonly number[];
+  /** All owners may be lost at once, and forgotten. */
+  readonly mayLoseOwners: boolean;
   readonly rules: Rules;
 }
 
@@ -213,6 +238,8 @@ export function termOf(era: number, number: number, process: ProcessId): Term {
 }
 
 export const eraOf = (term: Term): number => Math.floor(term / processesMax / numbersMax);
+export const erasPerEpoch = 1_024;
+export const epochOf = (term: Term): number => Math.floor(eraOf(term) / erasPerEpoch);
 export const numberOf = (term: Term): number => Math.floor(term / processesMax) % numbersMax;
 export const leaderOf = (term: Term): ProcessId => term % processesMax;
 
@@ -245,6 +272,11 @@ export function newWorld(bounds: Bounds): World {
     hasLostMuch: false,
     mayLoseDisk: true,
     leapCount: 0,
+    isLost: false,
+    givenUp: all.map(() => -1),
+    epochs: all.map(() => 0),
+    foundedAt: 0,
+    aside: {},
     fault: null,
   };
   const [first] = world.nodes;
@@ -288,6 +320,7 @@ export function newProcess(
     acked: {},
     waiting: [],
     election: null,
+    founding: null,
     mustLeap: false,
     removedFrom: -1,
     askedFor: -1,
