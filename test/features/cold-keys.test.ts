@@ -9,7 +9,7 @@ import type { Cut } from "../../src/features/backup/take-cut.ts";
 import { allVouched } from "../../src/features/search/ahead/standby.ts";
 import { PartitionIndex } from "../../src/features/search/partition-index.ts";
 import { SortedList } from "../../src/features/search/query/sorted-list.ts";
-import { lineOf } from "../../src/gateway/admin/state-lines.ts";
+import { lineOf } from "../../src/features/backup/lines/state-lines.ts";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { taskCountsOf } from "../../src/node/reports/task-list.ts";
 import { undefinedFunctionsOf } from "../../src/node/undefined-functions.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { entryOf, lineOf } from "../../src/gateway/admin/state-lines.ts";
+import { entryOf, lineOf } from "../../src/features/backup/lines/state-lines.ts";
 import type { StateEntry } from "../../src/features/backup/state-entry.ts";
 import { anyValue } from "../codec/values.ts";
 import { caseCount } from "../support/is-thorough.ts";

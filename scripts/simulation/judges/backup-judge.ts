@@ -5,7 +5,7 @@
 import { isActive, RestorePlan } from "../../../src/cli/state/restore-plan.ts";
 import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
-import { entryOf } from "../../../src/gateway/admin/state-lines.ts";
+import { entryOf } from "../../../src/features/backup/lines/state-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { timersWaiting, whyBusy } from "../../../src/testing/why-busy.ts";

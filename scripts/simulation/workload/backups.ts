@@ -1,6 +1,6 @@
 /** Takes backups while payments are under way and faults happen, as `latticework state backup` does. */
 import type { Cut } from "../../../src/features/backup/take-cut.ts";
-import { lineOf } from "../../../src/gateway/admin/state-lines.ts";
+import { lineOf } from "../../../src/features/backup/lines/state-lines.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import type { EntityName } from "../../../src/model/ids.ts";
 import { randomBelow, type Random } from "../../../src/model/random.ts";

@@ -15,7 +15,7 @@ import { isoTime } from "../../platform/iso-time.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { demandForKey } from "./deploy-route.ts";
 import { unmarked } from "./format-mark.ts";
-import { readEntry } from "./long-lines.ts";
+import { readEntry } from "../../features/backup/lines/long-lines.ts";
 import { writeLines, type WrittenLines } from "./transfer-route.ts";
 
 type TakenCut = Omit<Cut, "at"> & { readonly at: string };

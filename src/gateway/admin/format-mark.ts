@@ -12,7 +12,7 @@ import type { AnyEntry } from "../../features/backup/state-entry.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { ClusterFormat } from "../../runtime/cluster/cluster-format.ts";
 import { formatSteps } from "../../runtime/cluster/format-steps.ts";
-import { imageStart } from "./long-lines.ts";
+import { imageStart } from "../../features/backup/lines/long-lines.ts";
 
 const markBytes = 3;
 

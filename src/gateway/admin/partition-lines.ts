@@ -3,8 +3,8 @@ import { splitEntityName, type EntityName, type PartitionId } from "../../model/
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import { marked } from "./format-mark.ts";
-import { isLong, slicesOf } from "./long-lines.ts";
-import { lineOf } from "./state-lines.ts";
+import { isLong, slicesOf } from "../../features/backup/lines/long-lines.ts";
+import { lineOf } from "../../features/backup/lines/state-lines.ts";
 
 export interface LineOptions extends Omit<ReadOptions, "skip"> {
   /** Whether a partly written key gets a line that only names it, instead of failing the export. */

@@ -1,5 +1,5 @@
 /**
- * Exports, imports and backups, as lines of JSON (`state-lines.ts`):
+ * Exports, imports and backups, as lines of JSON (`features/backup/lines`):
  *
  *   GET  /admin/export/17             the keys of partition 17, from the node that leads it
  *          ?function=cart             only of this function; may be given again
@@ -30,7 +30,7 @@ import { deleteKey } from "./delete-key.ts";
 import { demandForKey } from "./deploy-route.ts";
 import { unmarked } from "./format-mark.ts";
 import { forwardedLines } from "./forwarded-export.ts";
-import { readEntry } from "./long-lines.ts";
+import { readEntry } from "../../features/backup/lines/long-lines.ts";
 import { partitionLines, type LineOptions } from "./partition-lines.ts";
 import { pinnedVersions, versionStater } from "./stated-versions.ts";
 

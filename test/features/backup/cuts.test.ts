@@ -9,7 +9,7 @@ import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import type { Cut } from "../../../src/features/backup/take-cut.ts";
 import { tables } from "../../../src/features/events/messages.ts";
-import { entryOf, lineOf } from "../../../src/gateway/admin/state-lines.ts";
+import { entryOf, lineOf } from "../../../src/features/backup/lines/state-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
 import { TurnContext } from "../../../src/runtime/context/turn-context.ts";

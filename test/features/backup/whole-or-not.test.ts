@@ -5,7 +5,7 @@ import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { cutEntryOf } from "../../../src/features/backup/cut-entry.ts";
 import type { ImageEntry, StateEntry } from "../../../src/features/backup/state-entry.ts";
 import { unmarked } from "../../../src/gateway/admin/format-mark.ts";
-import { readEntry } from "../../../src/gateway/admin/long-lines.ts";
+import { readEntry } from "../../../src/features/backup/lines/long-lines.ts";
 import { partitionLines } from "../../../src/gateway/admin/partition-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { Entity } from "../../../src/state/entity.ts";

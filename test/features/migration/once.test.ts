@@ -1,7 +1,7 @@
 /** Whatever happens to keys between three versions, the result is that of migrating each once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { entryOf, lineOf } from "../../../src/gateway/admin/state-lines.ts";
+import { entryOf, lineOf } from "../../../src/features/backup/lines/state-lines.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { collect } from "../../support/collect.ts";
 import { isThorough } from "../../support/is-thorough.ts";

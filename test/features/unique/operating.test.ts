@@ -5,7 +5,7 @@ import { LineWriter } from "../../../src/cli/state/write-lines.ts";
 import { encodeValue } from "../../../src/codec/value-bytes.ts";
 import { searcherOf } from "../../../src/client/searcher.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
-import { entryOf, lineOf } from "../../../src/gateway/admin/state-lines.ts";
+import { entryOf, lineOf } from "../../../src/features/backup/lines/state-lines.ts";
 import { collect } from "../../support/collect.ts";
 import { openBank } from "../bucket/bank.ts";
 import { outcomeOf, taken, user } from "./site.ts";

@@ -3,8 +3,8 @@
  * into slices that can be parsed one by one. It only follows strings and brackets: `JSON.parse` still
  * sees every other character, and rejects what is malformed.
  */
-import { decodeUtf8 } from "../../codec/utf8.ts";
-import { LatticeError } from "../../model/error.ts";
+import { decodeUtf8 } from "../../../codec/utf8.ts";
+import { LatticeError } from "../../../model/error.ts";
 import { parsedJson } from "./state-lines.ts";
 
 export interface LongField {

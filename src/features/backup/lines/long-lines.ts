@@ -3,17 +3,17 @@
  * full table would block the node for seconds, and its text might not fit in the heap. The lines
  * mean what `state-lines.ts` says.
  */
-import { decodeBase64, encodeBase64 } from "../../codec/base64.ts";
-import { checkJsonNumbers } from "../../codec/json-numbers.ts";
-import { decodeUtf8, utf8Length } from "../../codec/utf8.ts";
-import { valueFromJson, valueToJson } from "../../codec/value-json.ts";
-import { stateBounds } from "../../features/backup/key-size.ts";
-import type { AnyEntry, ImageEntry, StateRow } from "../../features/backup/state-entry.ts";
-import { batchesOf } from "../../features/backup/table-rows.ts";
-import { noBytes } from "../../model/empty.ts";
-import type { Value } from "../../model/value.ts";
-import { letOthersRun } from "../../platform/pause.ts";
-import type { Platform } from "../../platform/platform.ts";
+import { decodeBase64, encodeBase64 } from "../../../codec/base64.ts";
+import { checkJsonNumbers } from "../../../codec/json-numbers.ts";
+import { decodeUtf8, utf8Length } from "../../../codec/utf8.ts";
+import { valueFromJson, valueToJson } from "../../../codec/value-json.ts";
+import { stateBounds } from "../key-size.ts";
+import type { AnyEntry, ImageEntry, StateRow } from "../state-entry.ts";
+import { batchesOf } from "../table-rows.ts";
+import { noBytes } from "../../../model/empty.ts";
+import type { Value } from "../../../model/value.ts";
+import { letOthersRun } from "../../../platform/pause.ts";
+import type { Platform } from "../../../platform/platform.ts";
 import { LongFields, type LongField } from "./long-fields.ts";
 import { entryOf, lineOf, parsedJson } from "./state-lines.ts";
 

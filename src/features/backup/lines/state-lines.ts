@@ -3,20 +3,15 @@
  *
  *     {"function":"cart","key":"alice","state":{"items":{"tea":2}},"changedAt":"2026-12-24T17:40:48.123Z"}
  */
-import { checkJsonNumbers } from "../../codec/json-numbers.ts";
-import { valueFromJson, valueToJson } from "../../codec/value-json.ts";
-import { isRecord } from "../../definition/checks/options.ts";
-import { LatticeError } from "../../model/error.ts";
-import { shown } from "../../model/shown.ts";
-import type { Value } from "../../model/value.ts";
-import { stateBounds } from "../../features/backup/key-size.ts";
-import type {
-  AnyEntry,
-  ImageEntry,
-  LazyEntry,
-  StateEntry,
-} from "../../features/backup/state-entry.ts";
-import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
+import { checkJsonNumbers } from "../../../codec/json-numbers.ts";
+import { valueFromJson, valueToJson } from "../../../codec/value-json.ts";
+import { isRecord } from "../../../definition/checks/options.ts";
+import { LatticeError } from "../../../model/error.ts";
+import { shown } from "../../../model/shown.ts";
+import type { Value } from "../../../model/value.ts";
+import { stateBounds } from "../key-size.ts";
+import type { AnyEntry, ImageEntry, LazyEntry, StateEntry } from "../state-entry.ts";
+import { isoTime, parseIsoTime } from "../../../platform/iso-time.ts";
 
 /** The `expiresAt` of a key that never expires, regardless of its function's `ttlMs`. */
 const never = "never";
