@@ -36,7 +36,7 @@ const belowRuntime = [
 
 const allFeatures = [
   "features",
-  ...["bucket", "bucket/stores"].map((name) => `features/${name}`),
+  ...["bucket", "bucket/stores", "lost-partitions"].map((name) => `features/${name}`),
   ...["compute", "deploy", "quarantine", "usage"].map((name) => `features/${name}`),
 ];
 const allBelowNode = [...belowRuntime, "runtime", ...allFeatures, "views"];
@@ -134,6 +134,9 @@ exports.layers = {
     builtins: ["*", "crypto"],
     libraries: ["aws4fetch"],
   },
+  "features/lost-partitions": {
+    imports: ["features/bucket", "runtime/keeper", "views"],
+  },
   "features/compute": {
     imports: ["platform/node", "loader"],
     builtins: ["*"],
@@ -210,6 +213,7 @@ exports.layers = {
       "features/bucket",
       "features/bucket/stores",
       "features/deploy",
+      "features/lost-partitions",
       "features/quarantine",
       "features/search/query/left-out",
       "features/usage",
@@ -314,6 +318,7 @@ exports.featureUses = {
   expiry: ["timers"],
   "failed-sends": ["events"],
   jobs: ["migration"],
+  "lost-partitions": ["backup", "bucket", "unique"],
   search: ["watch", "migration", "transactions"],
   tasks: ["timers", "events", "search"],
   transactions: ["events"],

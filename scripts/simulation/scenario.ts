@@ -53,6 +53,13 @@ const endings = [
   "cut off",
 ] as const;
 
+export interface LossScenario {
+  /** When the lost owners come back, if they have disks, as seen from the new beginning. */
+  readonly returns: "before" | "meanwhile" | "after";
+  /** Whether a node with a disk loses power while it begins the partitions anew. */
+  readonly founderCrashes: boolean;
+}
+
 export interface BucketScenario {
   readonly options: { readonly url: string; readonly everyMs: number; readonly keepMs: number };
   /** The share of the requests to the store that fail. */
@@ -123,6 +130,8 @@ export interface Scenario {
   readonly renewalBurstCount: number;
   /** If set, the cluster begins in an older format, and finishes its upgrade after this time. */
   readonly upgradeAfterMs: number | undefined;
+  /** If set, the run ends with the loss of all owners of a partition. */
+  readonly loss: LossScenario | undefined;
   readonly durationMs: number;
   readonly callTimeoutMs: number;
   readonly hotShare: number;
@@ -206,6 +215,7 @@ const diskShare = 0.35;
 const bucketShare = 0.2;
 const transferShare = 0.4;
 const claimShare = 0.2;
+const lossShare = 0.25;
 const renewalShare = 0.35;
 const watchedShare = 0.15;
 const deployShare = 0.15;
@@ -357,6 +367,7 @@ function drawScenario(seed: number): Scenario {
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     renewalBurstCount: seededRandom(seed, "renewal bursts")() < renewalShare ? 4 : 0,
     upgradeAfterMs: drawUpgrade(seededRandom(seed, "upgrade")),
+    loss: drawLoss(seededRandom(seed, "loss")),
     durationMs: 48_000 + randomBelow(random, 12_000),
     callTimeoutMs: 2_000 + randomBelow(random, 12_000),
     hotShare: random() < 0.5 ? 0 : random() * 0.5,
@@ -446,6 +457,12 @@ function drawStandingHarm(random: Random): Harm | undefined {
     faultEveryMs: 12_000 + random() * 4_000,
     isPatient: true,
   };
+}
+
+function drawLoss(random: Random): LossScenario | undefined {
+  if (random() >= lossShare) return undefined;
+  const returns = (["before", "meanwhile", "after", "after"] as const)[randomBelow(random, 4)]!;
+  return { returns, founderCrashes: random() < 0.3 };
 }
 
 function drawSessionCalls(random: Random): number {

@@ -4,7 +4,8 @@
  *
  *   bootstrap ─▶ safety phase (calls, faults, looks) ─▶ liveness phase (heal, rest, call all) ─▶ judge
  *
- * A cluster with a bucket is then replaced by another (`bucket/bucket-run.ts`).
+ * A cluster with a bucket is then replaced by another (`bucket/bucket-run.ts`), and some
+ * clusters lose all owners of a partition (`faults/loss-run.ts`).
  */
 import type { Functions } from "../../src/definition/function-definition.ts";
 import { chainLimits } from "../../src/features/bucket/saving/next-instant.ts";
@@ -24,6 +25,7 @@ import { series } from "./bucket/series.ts";
 import { askAcross } from "./workload/crossing-asks.ts";
 import { Faults } from "./faults/faults.ts";
 import { recordingLogger, type LoggedRecords } from "./judges/logged-records.ts";
+import { LossRun } from "./faults/loss-run.ts";
 import { LostBatches } from "./faults/lost-batches.ts";
 import { Backups } from "./workload/backups.ts";
 import { bankFunctions } from "./workload/bank-functions.ts";
@@ -199,7 +201,7 @@ class Simulation {
       ...(scenario.watchedCallCount > 0 && watchedFunctions(1, scenario.watchedDeadlineMs)),
       ...(scenario.deployCount > 0 && shopFunctions(1)),
       ...(scenario.searchCount > 0 && stockFunctions("plain")),
-      ...(scenario.bucket && { series }),
+      ...((scenario.bucket ?? scenario.loss) && { series }),
       ...tasks.functions,
       ...unique.functions,
       ...renewals.functions,
@@ -441,8 +443,17 @@ class Simulation {
     await this.#bucket?.finish(history.lossy.length > 0 && !history.hasDisks);
     // The nodes that run now have got their rows from the bucket.
     if (this.#bucket !== undefined) this.#tables.judge(history);
+    await this.#loseOwners();
     const found = this.#records.defects;
     this.#violations.check("B2", found.length === 0, () => found.join("; "));
+  }
+
+  async #loseOwners(): Promise<void> {
+    const scenario = this.#scenario;
+    if (scenario.loss === undefined || this.#violations.found.length > 0) return;
+    const note = (text: string): void => this.#transcript.note(text);
+    const setting = { cluster: this.#cluster, scenario, violations: this.#violations, note };
+    await new LossRun(setting, scenario.loss).perform();
   }
 
   #judgeFlow({ lossy, hasDisks, wasDegraded, endCount }: History): void {

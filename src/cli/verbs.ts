@@ -683,13 +683,21 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/drain.ts"),
   },
   {
-    usage: "forget <node>",
+    usage: "forget [node]",
     group: "Operate",
     summary: "Remove a dead node that will not return",
     details:
-      "Data that only this node held is lost. Make sure that the node is down, not just unreachable.",
-    options: [anyNode, { flags: "--yes", says: "do not ask for confirmation" }],
-    examples: [["forget 127.0.0.1:7401", "use the id from `latticework status`"]],
+      "Data that only this node held is lost. Make sure that the node is down, not just unreachable. " +
+      "Once all owners of a partition are forgotten, it is loaded from the bucket. Without a node, the command does only that.",
+    options: [
+      anyNode,
+      { flags: "--start-empty", says: "without a bucket, begin the lost partitions empty" },
+      { flags: "--yes", says: "do not ask for confirmation" },
+    ],
+    examples: [
+      ["forget 127.0.0.1:7401", "use the id from `latticework status`"],
+      ["forget --start-empty", "give up the keys that have no copy left"],
+    ],
     load: () => import("./operate/forget.ts"),
   },
   {

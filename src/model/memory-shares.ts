@@ -34,7 +34,7 @@ export const sharesWithinKeys = {
  */
 export const forksShare = 1 / 8;
 
-/** These are needed only while a node loads its keys, before it serves calls. */
+/** These are needed only while a node loads keys, at its start or after a loss. */
 export const sharesAtStart = {
   /** A batch of records from the log. */
   logRecords: 1 / 32,
@@ -42,4 +42,6 @@ export const sharesAtStart = {
   firstBatch: 0.25,
   /** A batch of patches from the bucket. */
   patches: 0.1,
+  /** The encoded keys of a batch of lost partitions. */
+  lostPartitions: 1 / 64,
 } as const;

@@ -33,6 +33,18 @@ export function nextEra(number: number): number {
   return (Math.floor(number / eraLength) + 1) * eraLength;
 }
 
+/**
+ * The size of an epoch, which is a block of eras. A partition that has lost all its owners begins anew in a
+ * later epoch, above any term that those owners can reach (rule 34).
+ */
+export const epochLength = eraLength * 2 ** 20;
+/** The last epoch whose term numbers are safe integers. */
+export const epochMax = 511;
+
+export function epochOf(term: Pick<Term, "number"> | undefined): number {
+  return Math.floor((term?.number ?? 0) / epochLength);
+}
+
 export function sameTerm(a: Term | undefined, b: Term | undefined): boolean {
   return a?.number === b?.number && a?.process === b?.process;
 }

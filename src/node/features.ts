@@ -15,6 +15,7 @@ import { expiryFeature } from "../features/expiry/feature.ts";
 import { failedSendsFeature } from "../features/failed-sends/feature.ts";
 import { idleFeature } from "../features/idle/feature.ts";
 import { jobsFeature } from "../features/jobs/feature.ts";
+import { lostPartitionsFeature } from "../features/lost-partitions/feature.ts";
 import { memoryFeature } from "../features/memory/feature.ts";
 import { migrationFeature } from "../features/migration/feature.ts";
 import { quarantineFeature } from "../features/quarantine/feature.ts";
@@ -67,6 +68,7 @@ export const allFeatures: readonly Feature[] = [
   computeFeature,
   backupFeature,
   bucketFeature,
+  lostPartitionsFeature,
   jobsFeature,
   usageFeature,
   slowCallsFeature,

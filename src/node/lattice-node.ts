@@ -16,6 +16,7 @@ import type { Registry, FunctionSummary } from "../runtime/registry/registry.ts"
 import { assert } from "../model/assert.ts";
 import { LatticeError } from "../model/error.ts";
 import {
+  bootOf,
   nodeOf,
   type BootId,
   type NodeId,
@@ -42,6 +43,7 @@ import { deployFeature } from "../features/deploy/feature.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import { checkSender, failedSendsOf } from "../features/failed-sends/failed-sends.ts";
 import { failedSendsFeature } from "../features/failed-sends/feature.ts";
+import { lostPartitionsFeature } from "../features/lost-partitions/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
 import { traced } from "../platform/traced-call.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
@@ -339,10 +341,17 @@ export class LatticeNode {
     return statsOf(this.#parts, options);
   }
 
-  /** Declares another node permanently gone. @throws LatticeError as `Membership.forget` does */
+  /**
+   * Declares another node permanently gone. Partitions that then have no owner are loaded from the
+   * bucket, in the background.
+   * @throws LatticeError as `Membership.forget` does
+   */
   forget(node: NodeId): void {
     const { mayLoseDecisions } = this.status();
-    this.#parts.cluster.forget(node);
+    const owners = [...this.#parts.partitions.held()].flatMap(([, one]) => one.standing.owners);
+    const boots = owners.filter((owner) => nodeOf(owner) === node).map(bootOf);
+    this.#parts.cluster.forget(node, Math.max(0, ...boots));
+    this.#parts.feature(lostPartitionsFeature)?.refounder.begin(false);
     if (mayLoseDecisions)
       this.#parts.foundation.platform.logger.warn(lostDecisionsWarning, { forgotten: node });
   }

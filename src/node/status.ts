@@ -80,6 +80,10 @@ export interface NodeStatus {
    * Forgetting those owners may then leave a transaction half done.
    */
   readonly mayLoseDecisions?: true;
+  /** The nodes that this node's data still names, although it has had no news of them. They can be forgotten. */
+  readonly unheard?: readonly string[];
+  /** Present while the data folder holds keys of partitions that the cluster has begun anew without them. */
+  readonly setAside?: { readonly problem: string; readonly advice: string };
   /** Present while this node has reached some living nodes only through others for several seconds. */
   readonly brokenLinks?: {
     readonly nodes: readonly string[];

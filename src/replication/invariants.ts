@@ -1,6 +1,6 @@
 /** What holds for a partition's state between any two events. Checking it costs a pass over the log. */
 import { assert } from "../model/assert.ts";
-import { compareTerms, sameTerm } from "../model/term.ts";
+import { compareTerms, epochOf, sameTerm } from "../model/term.ts";
 import type { Copy } from "./copy/copy.ts";
 import type { PartitionState } from "./partition-state.ts";
 
@@ -12,6 +12,7 @@ export function checkState({ copy, promised, leadership, election }: PartitionSt
   }
   if (copy === undefined) return;
   assert(compareTerms(copy.synced, promised) <= 0, "rule 2: a copy's term has been promised");
+  assert(epochOf(promised) === epochOf(copy.synced), "rule 35: no promise leaves a copy's epoch");
   checkLog(copy);
 }
 

@@ -70,6 +70,11 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
    * (rule 12).
    */
   excluded = false;
+  /**
+   * The process that has shown this one a later epoch. While it is set, the copy waits to be set aside,
+   * and every message is ignored (rule 35).
+   */
+  supersededBy: ProcessId | undefined;
   /** Whether the primary has been heard from since the last periodic comparison of copies. */
   isFollowing = false;
   /**

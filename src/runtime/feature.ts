@@ -46,11 +46,18 @@ export interface Runtime extends TurnServices {
   readonly boot: BootId;
   /** The boot id of the last process that used this node's data folder, if any. */
   readonly previousBoot: BootId | undefined;
-  /** The node's data folder, if it has one: its record about itself, and caches. */
+  /** The node's data folder, if it has one: its record about itself, caches, and files of features. */
   readonly disk:
     | Pick<
         NodeDisk,
-        "owner" | "note" | "ownerSynced" | "failure" | "openCache" | "mayWriteTogether" | "together"
+        | "folder"
+        | "owner"
+        | "note"
+        | "ownerSynced"
+        | "failure"
+        | "openCache"
+        | "mayWriteTogether"
+        | "together"
       >
     | undefined;
   /**
@@ -89,6 +96,10 @@ export interface Runtime extends TurnServices {
     | "confirmTerm"
     | "budget"
     | "retryBytes"
+    | "stage"
+    | "refound"
+    | "supersede"
+    | "discard"
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain">;
   readonly background: Pick<BackgroundAsks, "hasRecords" | "changed" | "end">;
@@ -113,12 +124,12 @@ export interface Runtime extends TurnServices {
   readonly operations: Pick<Operations, "get" | "isForClients" | "authorize">;
   readonly hooks: Pick<HookLists, "tellNode" | "workBefore" | "prepareCode">;
   readonly routes: Pick<Routes, "primaryOf" | "ownersOf" | "partitionCount" | "epoch">;
-  readonly cluster: Pick<ClusterDriver, "members" | "loopDelaysMs">;
+  readonly cluster: Pick<ClusterDriver, "members" | "unheard" | "loopDelaysMs">;
   /** Whether this node has created or found its cluster. */
   readonly hasCluster: () => boolean;
   /** Looks for a node of the cluster at an address. */
   readonly dial: (address: string) => void;
-  readonly fence: Pick<GenerationFence, "generation" | "heldAt" | "begin" | "resume">;
+  readonly fence: Pick<GenerationFence, "generation" | "genesis" | "heldAt" | "begin" | "resume">;
   /**
    * The cluster's format version. It restricts what may be stored and sent, so that members running
    * an older release can still read it.

@@ -29,11 +29,9 @@ export interface Keeper {
   close(until: number): Promise<"closed" | "stay" | LatticeError>;
 }
 
-/** The partitions of a cluster that this node is about to create. Nobody sees them before that. */
-export interface Founding {
-  /** The id that the cluster will have. */
-  readonly genesis: string;
-  /** The replicas, by partition. Once this is read, the node must create the cluster or stop. */
+/** Copies of partitions that are being filled, which nobody sees yet. */
+export interface Filling {
+  /** The replicas, by partition. The array has holes for the other partitions. */
   readonly replicas: readonly Replica<Entity>[];
   load(partition: PartitionId, part: SavedPart): void;
   /**
@@ -41,6 +39,12 @@ export interface Founding {
    * @throws LatticeError if it has run out of memory or disk space
    */
   room(): Promise<void>;
+}
+
+/** The partitions of a cluster that this node is about to create. Once it reads `replicas`, it must do so or stop. */
+export interface Founding extends Filling {
+  /** The id that the cluster will have. */
+  readonly genesis: string;
   /** Declares the state complete. A node that restarts before this starts with an empty folder. */
   finish(): Promise<void>;
 }

@@ -6,6 +6,7 @@
  */
 import { nodeOf, type PartitionId, type ProcessId } from "../model/ids.ts";
 import { sameTerm } from "../model/term.ts";
+import { isLive } from "../membership/member.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { NodeParts } from "../node/node-parts.ts";
 import type { Replica } from "../replication/replica.ts";
@@ -66,9 +67,7 @@ export function viewsDiffer(parts: readonly NodeParts[]): string | undefined {
       const isRight = seen?.status === "alive" && seen.boot === boot && !seen.leaving;
       if (!isRight) return `${observer} holds ${id} ${seen?.status ?? "unknown"}`;
     }
-    const wrong = [...members.values()].find(
-      ({ id, status }) => !running.has(id) && status !== "dead" && status !== "left",
-    );
+    const wrong = [...members.values()].find((member) => !running.has(member.id) && isLive(member));
     if (wrong !== undefined) return `${observer} holds ${wrong.id} ${wrong.status}`;
   }
   return undefined;

@@ -8,13 +8,13 @@ import { isDeepStrictEqual } from "node:util";
 import type { Functions } from "../../../src/definition/function-definition.ts";
 import { bucketFeature } from "../../../src/features/bucket/feature.ts";
 import { dateOf } from "../../../src/features/bucket/format/dating.ts";
-import type { EntityName, NodeId } from "../../../src/model/ids.ts";
+import type { NodeId } from "../../../src/model/ids.ts";
 import { randomBelow, type Random } from "../../../src/model/random.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
-import { writtenOf } from "../../../src/state/plain.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
+import { contentsOf } from "../judges/contents.ts";
 import { clockToleranceMs, type InvariantName, type Violations } from "../judges/invariants.ts";
 import { judgePurses } from "../judges/transfer-judge.ts";
 import type { BucketScenario, Scenario } from "../scenario.ts";
@@ -282,22 +282,4 @@ export class BucketRun {
   #pick<T>(from: readonly T[]): T | undefined {
     return from[randomBelow(this.#random, Math.max(1, from.length))];
   }
-}
-
-/**
- * The state of every key that stays as it is. The series goes on, a lobby notices that its clients
- * are gone, and an expired key may be removed at any time.
- */
-function contentsOf(nodes: readonly LatticeNode[]): ReadonlyMap<EntityName, unknown> {
-  const contents = new Map<EntityName, unknown>();
-  const now = nodes[0]!.parts.clusterNow();
-  for (const [, replica] of nodes.flatMap(({ parts }) => [...parts.partitions.held()])) {
-    if (replica.role !== "primary") continue;
-    for (const name of replica.entityNames()) {
-      const entity = replica.glance(name);
-      if (entity?.dead === false && !entity.hasExpired(now) && !/^(series|lobby)\//.test(name))
-        contents.set(name, writtenOf(entity, undefined));
-    }
-  }
-  return contents;
 }

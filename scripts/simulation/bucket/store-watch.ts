@@ -17,6 +17,9 @@ export interface StoreCopy {
   readonly kept: readonly InstantName[];
 }
 
+/** Begins the ids of the nodes that are added at the very end of a run. */
+export const latecomerPrefix = "x";
+
 export class StoreWatch {
   head: Head | undefined;
   /** The store after each sweep, by the oldest instant that it kept. */
@@ -58,7 +61,8 @@ export class StoreWatch {
   #judgeHead(head: Head, node: string): void {
     const { now } = this.#cluster.time;
     const before = this.head ?? head;
-    const isSuccessor = this.successors.includes(node);
+    // The nodes that join later have names of their own.
+    const isSuccessor = this.successors.includes(node) || node.startsWith(latecomerPrefix);
     this.#violations.check("S1", isSuccessor || !this.#isTakenOver, () => {
       return `${node} wrote the head at ${now}, after the takeover`;
     });

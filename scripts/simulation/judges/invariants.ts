@@ -1,7 +1,7 @@
 /**
  * What must hold in every simulated run, by name. M: membership, P: the promises of replication and
  * placement, C: state and calls, U: unique values, V: versions of code, W: watched queries, I: indexes,
- * S: saving to a bucket, X: transactions between any keys, L: liveness, B: bounds. A failure names one of these;
+ * S: saving to a bucket, R: recovery of lost partitions, X: transactions between any keys, L: liveness, B: bounds. A failure names one of these;
  * anything else that goes wrong (an exception out of the node's code) is reported as what it is.
  */
 export const invariants = {
@@ -84,6 +84,9 @@ export const invariants = {
   S8: "no node is refused or stopped on account of a bucket that is rightly its own",
   S9: "after the faults stop the bucket catches up",
   S10: "a successor sweeps what its predecessor has left",
+  R1: "without a bucket, a lost partition begins anew only if the operator asks for that",
+  R2: "once its owners are forgotten it serves again, with the state of a returned owner or of the bucket, or empty",
+  R3: "the keys of an owner that returns too late are set aside",
   L1: "after the faults stop every call succeeds within 30 s",
   L2: "after the faults stop calls that ask each other are answered within 10 s",
   L3: "after the faults stop no circle of calls lasts until a deadline",

@@ -1,8 +1,11 @@
 /**
  * `latticework forget 127.0.0.1:7401`: the cluster stops waiting for a node that is permanently
- * lost.
+ * lost, and begins the partitions anew that have no owner left.
  */
+import { LatticeError } from "../../model/error.ts";
 import { lostDecisionsWarning } from "../../views/lost-decisions.ts";
+import { recoveryText, type Recovery } from "../../views/recovery.ts";
+import { printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
@@ -11,14 +14,55 @@ import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
-  const { id } = await memberOf(operator, invocation.words[0]);
-  const { mayLoseDecisions } = await operator.status();
+  const [word] = invocation.words;
+  const startsEmpty = invocation.options["start-empty"] === true;
+  const { mayLoseDecisions, unheard = [] } = await operator.status();
+  const id =
+    word === undefined || unheard.includes(word) ? word : (await memberOf(operator, word)).id;
   if (mayLoseDecisions) terminal.caveat({ warning: lostDecisionsWarning }, lostDecisionsWarning);
-  const question = `Data that only ${id} held will be lost, and the node can only rejoin after a restart.`;
+  const question = questionOf(id, startsEmpty);
   if (invocation.options["yes"] !== true && !(await terminal.confirm(question))) {
     throw new UsageError(`${question} To confirm, add --yes`);
   }
-  await operator.post(`forget/${encodeURIComponent(id)}`);
-  terminal.result({ forgotten: id }, () => `the cluster continues without ${id}`);
+  if (id !== undefined) await operator.post(`forget/${encodeURIComponent(id)}`);
+  const isAskedFor = id === undefined || startsEmpty;
+  const recovery = await recover(operator, startsEmpty, isAskedFor);
+  const lines = recovery === undefined ? [] : recoveryText(recovery).map(printable);
+  const done = id === undefined ? [] : [`the cluster continues without ${id}`];
+  terminal.result(
+    { forgotten: id, ...(lines.length > 0 && { recovery }) },
+    () => [...done, ...lines].join("\n") || "every partition has an owner",
+  );
   terminal.next(["status", ...givenNode(invocation)]);
+  // Nodes are forgotten one by one, so waiting for the next is no failure.
+  const isWaiting = recovery !== undefined && recovery.lostCount > 0 && id === undefined;
+  return isAskedFor && (isWaiting || recovery?.problem !== undefined) ? 1 : undefined;
 };
+
+function questionOf(id: string | undefined, startsEmpty: boolean): string {
+  const ofNode = `Data that only ${id} held will be lost, and the node can only rejoin after a restart.`;
+  const fate = startsEmpty
+    ? "be loaded from the bucket, or else begin empty"
+    : "be loaded from the bucket";
+  const ofPartitions = `Partitions that have lost all their owners will ${fate}.`;
+  if (id === undefined) return ofPartitions;
+  return startsEmpty ? `${ofNode} ${ofPartitions}` : ofNode;
+}
+
+/** @param isAskedFor whether the operator must be told if the nodes cannot look for lost partitions */
+async function recover(
+  operator: Operator,
+  startsEmpty: boolean,
+  isAskedFor: boolean,
+): Promise<Recovery | undefined> {
+  const page = startsEmpty ? "forget?start-empty" : "forget";
+  try {
+    const recovery = await operator.send<Recovery>(page, "", new AbortController().signal);
+    return isAskedFor || recovery.lostCount + recovery.refoundedCount > 0 ? recovery : undefined;
+  } catch (error) {
+    // A node of 0.6.0 looks for a member without a name.
+    if (!(error instanceof LatticeError) || error.code !== "not_found") throw error;
+    if (!isAskedFor) return undefined;
+    throw new LatticeError("failed_precondition", "lost partitions need 0.7.0: upgrade the nodes");
+  }
+}

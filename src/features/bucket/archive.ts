@@ -191,14 +191,15 @@ export class Archive {
     return this.#read(object, await this.#indexOf(object, bytes), bytes, 0);
   }
 
-  /** Like `openObject`, for only the blocks that may have records of one partition. */
+  /** Like `openObject`, for only the blocks that may have records of the partitions from one to another. */
   async openPartition(
     object: SavedObject,
-    partition: PartitionId,
+    from: PartitionId,
+    to = from,
   ): Promise<AsyncGenerator<SavedRecord[], undefined>> {
     const start = (await this.#get(object.key, { offset: 0, length: startBytes }))?.bytes;
     const index = await this.#indexOf(object, start);
-    const blocks = index.filter(({ first, last }) => first <= partition && partition <= last);
+    const blocks = index.filter(({ first, last }) => first <= to && from <= last);
     const { offset = 0 } = blocks[0] ?? {};
     const length = blocks.reduce((sum, block) => sum + block.length, 0);
     if (offset + length <= start!.length) return this.#read(object, blocks, start, 0);

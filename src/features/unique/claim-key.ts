@@ -10,8 +10,8 @@ import { claimKeyOf } from "./claims.ts";
 import { awaitDisks, request, type Requests } from "./requests.ts";
 import { obstacleTo, type Bid, type Pointer } from "./rules.ts";
 
-const shape = { pointer: crdt.register<Pointer | null>(null) };
-type ClaimDraft = Draft<typeof shape>;
+export const claimKeyShape = { pointer: crdt.register<Pointer | null>(null) };
+type ClaimDraft = Draft<typeof claimKeyShape>;
 type Step = (draft: ClaimDraft, input: never, id: string) => unknown;
 type Verdict = Parameters<Requests["(claim-settle)"]>[0];
 
@@ -53,11 +53,15 @@ export function review(runtime: Runtime, id: string, { candidate, ticket }: Poin
     .catch(noop);
 }
 
-function pointerOf(draft: ClaimDraft): Pointer | null {
+export function pointerOf(draft: ClaimDraft): Pointer | null {
   return draft.view.pointer.value;
 }
 
-function point(draft: ClaimDraft, candidate: string, { platform, clusterNow }: Runtime): void {
+export function point(
+  draft: ClaimDraft,
+  candidate: string,
+  { platform, clusterNow }: Runtime,
+): void {
   draft.live.pointer.set({ candidate, ticket: platform.ids.unique() });
   draft.timers.set({
     id: reviewOperation,
@@ -97,7 +101,7 @@ function operationOf(
     resolve: (call) => {
       if (operation?.function.name !== call.address.functionName) {
         operation = resolve(call);
-        Object.assign(operation, { function: { ...operation.function, shape } });
+        Object.assign(operation, { function: { ...operation.function, shape: claimKeyShape } });
       }
       return operation;
     },

@@ -26,6 +26,7 @@
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to drain
  *   POST /admin/forget/NODE           the process known as this node will not return
+ *   POST /admin/forget?start-empty    begins lost partitions anew; with the flag, even without a bucket
  *   POST /admin/upgrade/finish        raises the format of the cluster
  *   GET  /admin/export/17             the keys of a partition (`transfer-route.ts`)
  *   POST /admin/import                writes keys
@@ -39,6 +40,7 @@
  *   POST /admin/resume                lets a held copy run its timers, tasks and sends
  */
 import { quote } from "../../definition/checks/known-names.ts";
+import { lostPartitionsFeature } from "../../features/lost-partitions/feature.ts";
 import { quarantineFeature } from "../../features/quarantine/feature.ts";
 import { cancelTaskOperation, removeTaskOperation } from "../../features/tasks/context.ts";
 import { cancelTimerOperation } from "../../features/timers/cancel-timer.ts";
@@ -140,7 +142,12 @@ const orders: Readonly<Record<string, Page>> = {
     }
     return json({ leaving: true }, 202);
   },
-  forget: (node, _, [id = ""]) => {
+  forget: (node, { query }, [id = ""]) => {
+    if (id === "") {
+      const { refounder } = node.parts.feature(lostPartitionsFeature)!;
+      const recovery = refounder.recover(new URLSearchParams(query).has("start-empty"));
+      return jsonWithBeats(node.parts.foundation.platform.timers, recovery);
+    }
     node.forget(id);
     return json({ forgotten: id });
   },

@@ -25,7 +25,7 @@ export function troublesOf(
   const present = members.filter(({ id }) => health.has(id));
   const statuses = [...health.values()].map(({ status }) => status);
   return [
-    ...lost.map(lossOf),
+    ...(lost.length > 0 ? lost.map(lossOf) : ownerlessOf(health)),
     ...present.flatMap((member) => {
       const report = health.get(member.id)!;
       return troublesOfNode(member, { ...report, status: visibility.status(report.status) });
@@ -35,6 +35,17 @@ export function troublesOf(
     ...codeTroublesOf(health),
     ...bucketTroublesOf(health),
   ];
+}
+
+function ownerlessOf(health: Survey<"health">): readonly Remark[] {
+  const reports = [...health.values()];
+  const held = new Set(reports.flatMap((report) => report.held ?? []));
+  const count = (reports[0]?.status.partitionCount ?? 0) - held.size;
+  // A cluster that is still being created holds nothing.
+  if (count === 0 || held.size === 0 || reports.some((one) => one.held === undefined)) return [];
+  const what = `no running node has a copy of ${partitionsText(count)}`;
+  const advice = "restart a former owner with its data folder or, to go on without it, run";
+  return [{ what, advice, command: ["forget"] }];
 }
 
 function codeTroublesOf(health: Survey<"health">): readonly Remark[] {

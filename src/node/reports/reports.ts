@@ -57,6 +57,11 @@ const shortTimeoutMs = 2_000;
 const lackingLooks = 5;
 const lackingLookMs = 100;
 
+/** The partitions that a node leads, or could be elected for. */
+function heldBy({ partitions }: NodeParts): number[] {
+  return [...partitions.held()].filter(([, one]) => one.mayLead).map(([partition]) => partition);
+}
+
 export function answerReports(parts: NodeParts, life: Life): void {
   const reporters = { ...parts.hooks.reports, ...reportersOf(parts, life) };
   const respond = async ({ input }: NodeRequest<Question>): Promise<string> => {
@@ -109,6 +114,8 @@ function reportersOf(parts: NodeParts, life: Life) {
     health: async () => ({
       lackingCount: await lackingCountOf(parts),
       status: life.status(),
+      // Nodes before 0.7.0 leave this out.
+      ...({ held: heldBy(parts) } as { readonly held?: readonly number[] }),
       upMs: clock.now() - startedAt,
       loopDelayMs: parts.cluster.loopDelaysMs.at(-1) ?? 0,
     }),

@@ -241,6 +241,11 @@ export class Fork<E extends ReplicatedEntity<E>> {
     }
   }
 
+  /** Gives the memory of all commits back to the budget. The fork must not be used afterwards. */
+  clear(): void {
+    this.#takeAll();
+  }
+
   #takeAll(): readonly Commit[] {
     const commits = this.#commits;
     this.rewriteCount += 1;

@@ -2,8 +2,9 @@
  * Elections: who becomes a partition's primary when there is none, and when a process promises or
  * refuses to follow a candidate (rules 6–9, 11 and 12).
  */
+import { assert } from "../../model/assert.ts";
 import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
-import { compareTerms, eraOf, nextEra, sameTerm, type Term } from "../../model/term.ts";
+import { compareTerms, epochOf, eraOf, nextEra, sameTerm, type Term } from "../../model/term.ts";
 import type { Owners, PartitionMessage } from "../../wire/replication-messages.ts";
 import { Election, type Offer } from "./election.ts";
 import type { Copy } from "../copy/copy.ts";
@@ -411,6 +412,8 @@ function turnDelay(s: PartitionState): number {
 function startElection(s: PartitionState, handover: boolean, now: number): void {
   const { copy } = s;
   if (copy === undefined) return;
+  // Such a term was seen without a copy, or in another cluster.
+  if (epochOf({ number: s.highest }) > epochOf(copy.synced)) s.highest = s.promised!.number;
   // After a failed leap, only another leap can get above its term.
   const isLate = eraOf({ number: s.highest, process: "" }) > eraOf(copy.synced);
   const leap = isLate || s.needsLeap || s.disksDecide(copy.owners);
@@ -428,6 +431,7 @@ function startElection(s: PartitionState, handover: boolean, now: number): void 
   const growth = patience * Math.min(timing.attemptGrowthMax, 1.5 ** (s.attempts - 1));
   const lastsMs = timing.attemptMs * growth * (1 + s.options.random());
   const term = { number: s.highest, process: s.self };
+  assert(epochOf(term) === epochOf(copy.synced), "rule 35: no election leaves its epoch");
   s.election = new Election(term, { handover, leap }, now, now + lastsMs);
   s.attemptAt = Infinity;
   countPromises(s, now);

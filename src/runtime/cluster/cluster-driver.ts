@@ -164,10 +164,12 @@ export class ClusterDriver {
 
   /**
    * Declares a member permanently gone, at an operator's request.
+   * @param boot the node's last process that an owner set names, in case it is no member any more
    * @throws LatticeError as `Membership.forget` does
    */
-  forget(node: NodeId): void {
-    const known = this.#options.known.find(({ id }) => id === node);
+  forget(node: NodeId, boot = 0): void {
+    const named = boot > 0 ? { id: node, boot, address: "", zone: "", weight: 1 } : undefined;
+    const known = this.#options.known.find(({ id }) => id === node) ?? named;
     this.#perform(this.#membership.forget(node, this.#now(), known));
   }
 

@@ -67,6 +67,11 @@ export class GenerationFence {
     return this.#generation;
   }
 
+  /** The id of this node's cluster, once it has created or met one. */
+  get genesis(): string | undefined {
+    return this.#generation?.genesis ?? this.#genesis;
+  }
+
   /** The time at which a held copy stands, or 0 if the cluster is not held. */
   get heldAt(): number {
     return this.#generation?.heldAt ?? 0;

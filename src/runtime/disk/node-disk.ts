@@ -198,6 +198,10 @@ export class NodeDisk {
     return latest;
   }
 
+  get folder(): NodeDiskOptions["folder"] {
+    return this.#options.folder;
+  }
+
   get path(): string {
     return this.#options.folder.path;
   }

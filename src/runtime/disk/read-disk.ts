@@ -35,6 +35,8 @@ export interface DiskIdentity extends Partial<FormatStages> {
   readonly isLoading?: boolean;
   /** Whether the last process ran without cold keys. Versions before 0.7.0 neither write nor read this. */
   readonly hasAllInMemory?: boolean;
+  /** The highest epoch that was announced for lost partitions. Versions before 0.7.0 ignore this too. */
+  readonly epoch?: number;
 }
 
 export interface ReadOptions extends RestoreOptions {

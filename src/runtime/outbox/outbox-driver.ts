@@ -30,6 +30,7 @@ import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { SendSet } from "../../state/envelope/send-set.ts";
+import { deliveryWindowMs } from "../turns/retention.ts";
 import type { Buggify } from "../buggify.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Announcer } from "../diagnostics/announcer.ts";
@@ -43,11 +44,6 @@ import { SettledSends } from "./settled-sends.ts";
  * waiting. Attempts are repeated indefinitely.
  */
 const deliveryWaitMs = 10_000;
-/**
- * How long after its commit an outbox call may be delivered. To deliver it later, the sender's
- * partition must first commit an extended delivery deadline.
- */
-const deliveryWindowMs = 60_000;
 
 /**
  * How long a delivery waits for an extension of the delivery deadline to be committed, before it

@@ -5,6 +5,11 @@ import { outboxSender } from "../outbox/outbox-caller.ts";
 /** How long after its deadline a call with an idempotency key may still be repeated. */
 export const idempotencyKeyMs = 10 * 60 * 1_000;
 /**
+ * How long after its commit an outbox call may be delivered. To deliver it later, the sender's
+ * partition must first commit an extended delivery deadline.
+ */
+export const deliveryWindowMs = 60_000;
+/**
  * How long past its deadline an outbox call is remembered for deduplication if its sender never
  * confirms that retries have ended, for example because the sender's node died.
  */

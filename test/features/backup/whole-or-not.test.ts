@@ -87,7 +87,8 @@ for (const kind of ["import", "restore", "rewind"] as const)
         await bank.until(`step ${step} is cut off`, () => isCut);
         bank.begin(victims, { join: ids, createWith: ids.length });
         await bank.until("all are back", () => ids.every(bank.isReady) && leader() !== undefined);
-        await time.sleep(15_000);
+        // After a power cut, the nodes wait 15 s before they save.
+        await time.sleep(fault === "crash" ? 15_000 : 30_000);
 
         const handle = leader().get<typeof book>("book", key);
         const age = ageOf(await time.settled(handle.ages()));

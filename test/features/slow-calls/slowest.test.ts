@@ -92,7 +92,11 @@ test("a quick handler that is slow once is listed, and marked if others were tim
 });
 
 test("calls that are confirmed in one burst are sampled by when they ran", async () => {
-  stage = new TurnStage({ box }, {}, { cluster: { members: new Map(), loopDelaysMs: [] } });
+  stage = new TurnStage(
+    { box },
+    {},
+    { cluster: { members: new Map(), unheard: new Set(), loopDelaysMs: [] } },
+  );
   stage.store.isImmediate = false;
   await frame(repeated(300, 20));
   stage.store.release();

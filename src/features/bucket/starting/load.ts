@@ -1,4 +1,4 @@
-/** Fills the partitions of a new cluster from an instant. */
+/** Fills partitions from an instant: all of a new cluster, or those that a running one has lost. */
 import type { Chunked } from "../../../model/chunked.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { EntityName, PartitionId } from "../../../model/ids.ts";
@@ -7,22 +7,28 @@ import { sharesAtStart } from "../../../model/memory-shares.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
 import { sliceKeys } from "../../../runtime/scheduler/walk-keys.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
-import type { Founding } from "../../../runtime/keeper.ts";
-import { outboxCaller } from "../../../runtime/outbox/outbox-caller.ts";
+import type { Filling, Founding } from "../../../runtime/keeper.ts";
+import { outboxCaller, outboxSender } from "../../../runtime/outbox/outbox-caller.ts";
 import { isUnended } from "../../../runtime/turns/call-records.ts";
-import { untoldAskMs } from "../../../runtime/turns/retention.ts";
+import { endsAheadMsMax, untoldAskMs, untoldSendMs } from "../../../runtime/turns/retention.ts";
 import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import type { Commit, ImageEntity } from "../../../wire/replication-messages.ts";
 import { DamagedObject, type Archive } from "../archive.ts";
 import type { SavedRecord } from "../format/data-object.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
-import { storedBytesOf, type Instant, type SavedObject } from "../format/instant.ts";
+import {
+  livePartitions,
+  storedBytesOf,
+  type Instant,
+  type SavedObject,
+} from "../format/instant.ts";
 import { patiently, stoppedEarly } from "./patiently.ts";
 import { PendingPatches } from "./pending-patches.ts";
 
 /** Objects are downloaded ahead of their turn, within both of these limits. */
 const aheadCountMax = 16;
 const aheadBytesMax = 32 * 1024 * 1024;
+const rangesAtOnce = 8;
 const progressMs = 2_000;
 /** The receivers of sends that are pending in a loaded instant remember them for this long. */
 const receiptMs = 365 * 86_400_000;
@@ -84,6 +90,52 @@ export async function loadInstant(load: Load): Promise<void> {
   logger.info("loaded the cluster's state", { keys, ms: Math.round(clock.now() - startedAt) });
 }
 
+/**
+ * Loads some partitions of an instant, and reads little else.
+ * @param partitions in ascending order
+ * @throws DamagedObject, or LatticeError `unavailable` if the store fails
+ */
+export async function loadPartitions(
+  platform: Runtime["platform"],
+  { archive, instant }: Pick<Load, "archive" | "instant">,
+  partitions: readonly PartitionId[],
+  filling: Filling,
+): Promise<void> {
+  for (const partition of partitions) {
+    const { watermark, newIncarnation } = instant.partitions[partition]!;
+    filling.load(partition, { watermark, newIncarnation });
+  }
+  const wanted = new Set(partitions);
+  const objects = instant.objects.flatMap((object) => {
+    const live = [...livePartitions(object, instant.partitions)].filter((one) => wanted.has(one));
+    return live.length === 0 ? [] : [{ object, live }];
+  });
+  const patches = new PendingPatches();
+  while (objects.length > 0) {
+    const some = objects.splice(0, rangesAtOnce);
+    const opened = await Promise.all(
+      some.map(({ object, live }) => archive.openPartition(object, live[0]!, live.at(-1))),
+    );
+    for (const [index, blocks] of opened.entries()) {
+      const live = new Set(some[index]!.live);
+      const isLive = ({ partition }: SavedRecord): boolean => live.has(partition);
+      for await (const records of blocks) {
+        install(filling, records.filter(isLive), patches);
+        await filling.room();
+      }
+    }
+  }
+  await patches.install(filling, () => filling.room());
+  const savedAt = clusterTimeOf(instant);
+  const now = Math.ceil(platform.clock.wallNow());
+  if (now - savedAt < untoldSendMs / 2) return;
+  // Sends and handlers that were under way come again, so their records must outlast the break.
+  const isOpen = (record: EndedCall): boolean =>
+    isUnended(record, savedAt) ||
+    (outboxSender(record.caller) !== undefined && record.until > savedAt + endsAheadMsMax);
+  await extendRecords(filling, isOpen, savedAt, now + receiptMs);
+}
+
 type Blocks = Awaited<ReturnType<Archive["openObject"]>>;
 
 /** Yields the instant's objects in their order, each with a reader of its blocks. */
@@ -110,11 +162,7 @@ async function* downloads({
   }
 }
 
-function install(
-  founding: Founding,
-  records: readonly SavedRecord[],
-  patches: PendingPatches,
-): void {
+function install(filling: Filling, records: readonly SavedRecord[], patches: PendingPatches): void {
   const parts = new Map<PartitionId, { entities: ImageEntity[]; commits: Commit[] }>();
   for (const record of records) {
     if (patches.takes(record)) continue;
@@ -123,7 +171,7 @@ function install(
     if ("commit" in record) part.commits.push(record.commit);
     else if ("image" in record) part.entities.push({ ...record, image: trusted(record.image) });
   }
-  for (const [partition, part] of parts) founding.load(partition, part);
+  for (const [partition, part] of parts) filling.load(partition, part);
 }
 
 /** Images up to this size stay flat, because only those are packed without an array of their own. */
@@ -138,10 +186,10 @@ export function trusted(image: Chunked): Chunked {
  * A pending send is delivered again however late the cluster starts, and may have arrived before.
  * Its receivers would have forgotten that after a day, and so would run it twice.
  */
-async function extendReceipts(founding: Founding, until: number): Promise<void> {
+async function extendReceipts(filling: Filling, until: number): Promise<void> {
   const callers = new Set<string>();
   let sentAt = Infinity;
-  await visitKeys(founding, (replica, name) => {
+  await visitKeys(filling, (replica, name) => {
     const isSender = replica.knownSummary(name)?.hasPendingSends === true;
     const entity = isSender ? replica.glance(name) : replica.awakeEntity(name);
     for (const { writer, hybridTime } of entity?.outbox.entries ?? []) {
@@ -150,34 +198,35 @@ async function extendReceipts(founding: Founding, until: number): Promise<void> 
     }
   });
   if (callers.size > 0)
-    await extendRecords(founding, ({ caller }) => callers.has(caller), sentAt, until);
+    await extendRecords(filling, ({ caller }) => callers.has(caller), sentAt, until);
 }
 
 /** Keeps the call records that are needed, and that had not ended by `since`, at least until a time. */
 async function extendRecords(
-  founding: Founding,
+  filling: Filling,
   isNeeded: (record: EndedCall) => boolean,
   since: number,
   until: number,
 ): Promise<void> {
-  await visitKeys(founding, (replica, name, partition) => {
+  await visitKeys(filling, (replica, name, partition) => {
     if ((replica.summary(name)?.hashFrom ?? Infinity) < since) return;
     const entity = replica.glance(name)!.clone();
     if (entity.extendCalls(isNeeded, until))
-      founding.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
+      filling.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
   });
 }
 
 /** Visits all keys in slices, and lets the disk catch up in between. */
 async function visitKeys(
-  founding: Founding,
-  visit: (replica: Founding["replicas"][number], name: EntityName, partition: PartitionId) => void,
+  filling: Filling,
+  visit: (replica: Filling["replicas"][number], name: EntityName, partition: PartitionId) => void,
 ): Promise<void> {
-  for (const [partition, replica] of founding.replicas.entries()) {
+  for (const partition of Object.keys(filling.replicas).map(Number)) {
+    const replica = filling.replicas[partition]!;
     const names = [...replica.entityNames()];
     for (let from = 0; from < names.length; from += sliceKeys) {
       for (const name of names.slice(from, from + sliceKeys)) visit(replica, name, partition);
-      await founding.room();
+      await filling.room();
     }
   }
 }

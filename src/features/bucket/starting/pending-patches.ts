@@ -3,7 +3,7 @@
  * and also written to the data folder, which would be too slow for every single patch.
  */
 import type { EntityName } from "../../../model/ids.ts";
-import type { Founding } from "../../../runtime/keeper.ts";
+import type { Filling } from "../../../runtime/keeper.ts";
 import type { SavedRecord } from "../format/data-object.ts";
 import { applyPatch } from "../format/patch.ts";
 
@@ -36,16 +36,16 @@ export class PendingPatches {
   }
 
   /** @param pause is awaited between steps */
-  async install(founding: Founding, pause: () => Promise<void>): Promise<void> {
+  async install(filling: Filling, pause: () => Promise<void>): Promise<void> {
     for (const [name, changes] of this.#changes) {
       const { partition } = changes[0]!;
-      let entity = founding.replicas[partition]!.glance(name)!.clone();
+      let entity = filling.replicas[partition]!.glance(name)!.clone();
       for (const change of changes) {
         if ("patch" in change) entity = applyPatch(entity, change.patch);
         else entity.apply(change.commit);
         if ("patch" in change) await pause();
       }
-      founding.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
+      filling.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
       this.#changes.delete(name);
     }
     this.bytes = 0;

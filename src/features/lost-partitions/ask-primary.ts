@@ -1,0 +1,21 @@
+/** Asks the primary of a partition that has survived. */
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { RequestName } from "../../runtime/operations.ts";
+
+/** @throws LatticeError `unavailable` for any failure, since the primary may be changing just now */
+export async function askPrimary<Input, Answer>(
+  { requests }: Pick<Runtime, "requests">,
+  node: NodeId,
+  request: RequestName<Input, Answer>,
+  input: NoInfer<Input>,
+  timeoutMs: number,
+): Promise<Answer> {
+  try {
+    return await requests.ask(node, request, input, { timeoutMs });
+  } catch (cause) {
+    const why = `the other partitions must have their primaries first: ${(cause as Error).message}`;
+    throw new LatticeError("unavailable", why, { cause });
+  }
+}

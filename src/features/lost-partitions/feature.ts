@@ -1,0 +1,36 @@
+/** Partitions that have lost all their owners: `forget` begins them anew, and older copies are set aside. */
+import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { answering } from "../../runtime/operations.ts";
+import { claimsHeldIn, heldClaimsRequest } from "./lost-claims.ts";
+import { arrivalsOf, arrivalsRequest } from "./lost-sends.ts";
+import { Refounder } from "./refounder.ts";
+import { SetAside } from "./set-aside.ts";
+import { answerSurvey, surveyRequest, unheardNodes } from "./survey.ts";
+
+export const lostPartitionsFeature = (runtime: Runtime, { bucket }: FeatureOptions) => {
+  const archive = bucket?.own?.archive;
+  const aside = new SetAside(runtime);
+  const refounder = new Refounder(runtime, archive);
+  return {
+    refounder,
+    operations: {
+      ...answering(surveyRequest, ({ input }) =>
+        answerSurvey(runtime, input, { isFounding: refounder.isFounding, hasBucket: !!archive }),
+      ),
+      ...answering(heldClaimsRequest, ({ input }) => claimsHeldIn(runtime, input)),
+      ...answering(arrivalsRequest, ({ input }) => arrivalsOf(runtime, input)),
+    },
+    onPartition: (partition) => aside.look(partition),
+    onNode: ({ type }) => {
+      if (type === "started") void aside.list();
+      if (type === "leaving" || type === "stopped") refounder.stop();
+    },
+    pendingWork: () => (aside.isWriting ? "sets a partition aside" : undefined),
+    status: () => {
+      const unheard = unheardNodes(runtime);
+      const { status } = aside;
+      return { ...(unheard.length > 0 && { unheard }), ...(status && { setAside: status }) };
+    },
+  } satisfies Hooks & { refounder: Refounder };
+};

@@ -1,0 +1,94 @@
+/** Copies of lost partitions that are being filled. They are only in memory, so a crash leaves no part of one. */
+import type { Shape } from "../../definition/kinds.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
+import { termWriter } from "../../model/writer.ts";
+import { letOthersRun } from "../../platform/pause.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Filling } from "../../runtime/keeper.ts";
+import { Draft } from "../../state/draft.ts";
+import { Entity } from "../../state/entity.ts";
+
+export class Staged implements Filling {
+  readonly replicas: Filling["replicas"][number][] = [];
+  /** The number of keys with state, once `entities` has gone through them. */
+  loadedCount = 0;
+  readonly #runtime: Runtime;
+  readonly #checkRunning: () => void;
+  readonly #newIncarnations = new Map<PartitionId, number>();
+
+  /** @param checkRunning throws if the work must end */
+  constructor(
+    runtime: Runtime,
+    partitions: readonly PartitionId[],
+    epoch: number,
+    checkRunning: () => void,
+  ) {
+    this.#runtime = runtime;
+    this.#checkRunning = checkRunning;
+    const genesis = runtime.fence.genesis!;
+    for (const partition of partitions)
+      this.replicas[partition] = runtime.partitions.stage(partition, genesis, epoch);
+  }
+
+  readonly load: Filling["load"] = (partition, part) => {
+    this.replicas[partition]!.load(part);
+    if (part.newIncarnation !== undefined)
+      this.#newIncarnations.set(partition, part.newIncarnation);
+  };
+
+  async room(): Promise<void> {
+    const { platform, memory } = this.#runtime;
+    await letOthersRun(platform);
+    this.#checkRunning();
+    // The partitions that were loaded earlier may be about to move away.
+    if (memory.level === "full")
+      throw new LatticeError("unavailable", "this node is short of memory: start another node");
+  }
+
+  has(name: EntityName): boolean {
+    return this.#runtime.partitions.partitionOf(name) in this.replicas;
+  }
+
+  /** Yields every key, and lets other work run in between. */
+  async *entities(): AsyncGenerator<Entity> {
+    const { pacer } = this.#runtime;
+    this.loadedCount = 0;
+    for (const replica of this.replicas.flat()) {
+      for (const name of [...replica.entityNames()]) {
+        if (pacer.mustWait()) await pacer.wait("");
+        const entity = replica.glance(name)!;
+        if (entity.stateBytes > 0 && !name.startsWith("latticework.")) this.loadedCount += 1;
+        yield entity;
+      }
+    }
+  }
+
+  /** Changes a key as a turn would, and creates it if need be. */
+  change<S extends Shape>(name: EntityName, shape: S, edit: (draft: Draft<S>) => void): void {
+    const { partitions, platform, settings, store } = this.#runtime;
+    const partition = partitions.partitionOf(name);
+    const entity =
+      this.replicas[partition]!.glance(name)?.clone() ??
+      Entity.create(name, this.#newIncarnations.get(partition));
+    const hybridTime = Math.max(store.timeAt(platform.clock.now()), entity.hybridTime + 1);
+    const draft = new Draft({ entity, shape, writer: termWriter(platform.random), hybridTime });
+    edit(draft);
+    const commit = draft.finish(settings);
+    if (commit === undefined) return;
+    entity.apply(commit);
+    this.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
+  }
+
+  /**
+   * Makes this process the primary of the partitions, in one step.
+   * @throws LatticeError `unavailable` if it has been sent an earlier copy of one
+   */
+  open(others: readonly ProcessId[]): void {
+    const { partitions } = this.#runtime;
+    this.#checkRunning();
+    if (this.replicas.some((_, partition) => partitions.replica(partition)?.owners !== undefined))
+      throw new LatticeError("unavailable", "an owner has returned meanwhile");
+    this.replicas.forEach((replica, partition) => partitions.refound(partition, replica, others));
+  }
+}
