@@ -110,6 +110,7 @@ exports.layers = {
       "runtime/clients/state-access",
       ...["runtime/outbox/record-failures", "runtime/partitions/memory-watch"],
       ...["runtime/diagnostics/log-throttle", "runtime/diagnostics/advice"],
+      "runtime/diagnostics/warn-once",
       "features/tasks/step-names",
       // Functions search with the client's code, which needs no connection.
       "client/searcher",

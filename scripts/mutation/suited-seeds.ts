@@ -49,6 +49,8 @@ const needs: readonly Need[] = [
     /^forwarder-|^primary-trusts|^records-of|^reaping-/,
   ],
   [(s) => s.hasDisks, /disk|^durable-|^journal-/],
+  [(s) => s.loss !== undefined && s.bucket === undefined, /^lost-/],
+  [(s) => s.hasDisks && s.loss?.returns === "after", /^lost-owners/],
   [(s) => s.coldKeys, /^folding-/],
   [(s) => s.lostShare > 0.04, /^digest-|^receipts-/],
   // A follower needs a digest to learn of a commit only if there are five owners, and no later call to its partition.

@@ -28,6 +28,7 @@ const namesByFolder = {
   "features/events": ["stuck-followers"],
   "features/expiry": ["cluster"],
   "features/failed-sends": ["bad-release"],
+  "features/lost-partitions": ["other-halves"],
   "features/memory": ["backlog"],
   "features/migration": ["once", "splits", "versions"],
   "features/quarantine": ["cluster", "watchdog"],

@@ -21,7 +21,7 @@ export interface DocumentOptions<S> {
   /**
    * A document with much history is compacted when it has had no editor for this many milliseconds.
    * `y-websocket` clients that were offline must then reload it.
-   * @default 300,000
+   * @default 300,000, and 30 days after a visit of such a client
    */
   readonly compactAfterMs?: number | undefined;
 }
@@ -49,6 +49,8 @@ export interface Edit<S> {
 export type OnEdit<S> = (change: Edit<S>, caller: Caller) => unknown;
 
 /** The validated `documents` and `onEdit` options of a definition. */
+export const compactAfterMsDefault = 300_000;
+
 export interface DocumentSettings {
   readonly read: DocumentRule<Shape>;
   readonly write: DocumentRule<Shape>;
@@ -85,7 +87,7 @@ export function checkDocuments(
   const rules = {
     read: rule,
     write: rule,
-    compactAfterMs: { ...milliseconds(timerDelayMsMax), default: 300_000 },
+    compactAfterMs: { ...milliseconds(timerDelayMsMax), default: compactAfterMsDefault },
   };
   const checked = checkOptions("defineFunction: documents", documents, rules, example);
   return Object.freeze({ ...checked, onEdit: onEdit as OnEdit<Shape> | undefined });

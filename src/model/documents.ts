@@ -42,6 +42,8 @@ export type DocumentRequest =
       readonly document: number;
       readonly vector: Uint8Array;
       readonly writes: boolean;
+      /** Set for a `y-websocket` client, which cannot carry its edits over a compaction. */
+      readonly isPlain?: boolean;
     }
   /** A long poll for changes, answered when there are any or after a few seconds. */
   | { readonly type: "poll"; readonly log: string; readonly position: number }

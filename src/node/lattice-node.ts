@@ -503,7 +503,7 @@ export class LatticeNode {
     do {
       await this.#handOver(until);
       if (!this.#isShutDown) await this.#finishWork(until);
-      end = this.#isLast ? await hooks.keeper?.close(until) : undefined;
+      end = this.#isLast || this.#servesNothing ? await hooks.keeper?.close(until) : undefined;
     } while (end === "stay");
     if (end instanceof LatticeError) {
       logger.error(end.message, { code: end.code });

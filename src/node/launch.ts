@@ -2,7 +2,7 @@
  * Starts a node on a given platform and transport: binds its port, determines its identity, and
  * waits until it is ready. Used by both the real entry point and the simulator.
  */
-import { checkBuckets, type NodeStart } from "../features/bucket/starting/check-start.ts";
+import { checkBuckets, Outlived, type NodeStart } from "../features/bucket/starting/check-start.ts";
 import { openBuckets, type Buckets, type Stores } from "../features/bucket/open-buckets.ts";
 import { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
@@ -121,11 +121,17 @@ export async function beginNode(
     const { coldKeys, replicas } = given;
     const diskOptions = { platform, coldKeys, replicas, hasPeers: isGivenPeers(given) };
     if (folder !== undefined) disk = await NodeDisk.open({ ...diskOptions, folder });
-    const bucketCount = bucket && (await checkBuckets(bucket, startOf(given, disk), platform));
+    const { owner } = disk ?? {};
+    const check = () => bucket && checkBuckets(bucket, startOf(given, disk), platform);
+    const bucketCount = await check()?.catch(async (error: unknown) => {
+      if (!(error instanceof Outlived)) throw error;
+      disk = await disk!.startAfresh(error.message);
+      return check();
+    });
     const settings = { ...given, partitionCount: partitionCountOf(given, disk, bucketCount) };
     const auth = watched(settings.auth, () => node!);
     const access = new Access(auth, platform);
-    const identity = identityOf(settings, listener.address, platform, disk?.owner);
+    const identity = identityOf(settings, listener.address, platform, owner);
     checkOwner(settings, identity, disk, folder);
     node = new LatticeNode(settings, {
       platform,

@@ -234,6 +234,7 @@ export class NodeParts {
       self,
       timers,
       defects,
+      logger: this.foundation.platform.logger,
       links,
       attempts,
       operations,

@@ -22,7 +22,7 @@ export interface Keeper {
   /** Whether no node that this one reaches owns a partition, so that all calls fail. */
   isStranded(): boolean;
   /**
-   * Called when a leaving node has finished its work, and no other node stays. Resolves to "stay" if
+   * Called when a leaving node has finished its work, and no other node stays or it is stranded. Resolves to "stay" if
    * one has joined meanwhile, and to an error if state is lost. It never rejects.
    * @param until when the node should have left, on the monotonic clock
    */
@@ -55,4 +55,6 @@ export interface Stamp {
   readonly boot: BootId;
   /** Counts the stamps of that process. */
   readonly count: number;
+  /** Set in a bucket's head if the disk had failed, so that the folder lacks what was saved. */
+  readonly isUnwritten?: true;
 }

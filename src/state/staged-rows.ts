@@ -2,7 +2,6 @@
  * The rows of a load (`whole-tables.ts`), while they arrive at the primary. They are no part of the
  * entity until the commit that replaces its state takes them all along.
  */
-import type { Chunked } from "../model/chunked.ts";
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import { StateCommit } from "./commit.ts";
@@ -16,16 +15,6 @@ import { parkedPart, partSize, sendsIn } from "./load-parts.ts";
 import { performCommit } from "./operation-effects.ts";
 import { collectFields } from "./whole-state.ts";
 import type { StoredRow } from "./whole-tables.ts";
-
-/** A commit that is replicated as the whole entity after it, since its operations lack the loaded rows. */
-export class WholeCommit extends StateCommit {
-  readonly image: Chunked;
-
-  constructor(commit: StateCommit, image: Chunked) {
-    super(commit, commit);
-    this.image = image;
-  }
-}
 
 export class StagedRows {
   /** The writer of the commit that will take the rows. */
@@ -61,14 +50,14 @@ export class StagedRows {
    * Adds the rows to a commit that begins a new incarnation of `entity`.
    * @param kept the keys of fields that the new incarnation takes over as they are
    */
-  addTo(commit: StateCommit, entity: Entity, kept: readonly string[]): WholeCommit {
+  addTo(commit: StateCommit, entity: Entity, kept: readonly string[]): void {
     const whole = entity.clone();
     whole.apply(commit);
     const old = entity.contents.entries(false).filter(([field]) => kept.includes(field));
     for (const [field, node] of [...old, ...this.#holder.contents.entries(false)])
       whole.contents.put(field, node);
     park(whole, this.#holder.outbox.parked.sends);
-    return new WholeCommit(commit, whole.encodeChunked());
+    commit.whole = whole.encodeChunked();
   }
 }
 

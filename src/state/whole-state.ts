@@ -138,9 +138,8 @@ export function adoptionOf(
   state: WholeState,
   { known, before }: { readonly known: readonly FieldShape[]; readonly before: HybridTime },
 ): WholeState | Exclude<Adoption, "written"> {
-  const { about, changedAt, document = [], load, fields } = state;
-  if (entity.hybridTime === 0)
-    return Object.keys(fields).length + document.length === 0 && !load ? "same" : state;
+  const { about, changedAt, load, fields } = state;
+  if (entity.hybridTime === 0) return isEmpty(state) ? "same" : state;
   const sparing = { ...state, ...sparedIn(entity, state) };
   const all = { ...comparedFields(entity, sparing, known), ...sharedOf(entity.documents) };
   const present = isKept(versionField, state) ? without(all, [versionField]) : all;
@@ -152,6 +151,10 @@ export function adoptionOf(
   const until = hybridTimeToMs(Math.max(changedAt, before));
   if (hybridTimeToMs(mark?.changedAt ?? entity.hybridTime) > until) return "later";
   return { ...sparing, fields: { ...others, ...fields } };
+}
+
+function isEmpty({ fields, document = [], load }: WholeState): boolean {
+  return Object.keys(fields).length + document.length === 0 && load === undefined;
 }
 
 function isKept(field: string, { about }: WholeState): boolean {

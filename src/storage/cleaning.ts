@@ -6,7 +6,8 @@
  * Each byte of logged changes adds about half a byte to a budget for writing images. The budget is
  * spent on the partition whose last image is the oldest. Images are thus spread over time, and an
  * idle node writes none. All are rewritten by the time the changes add up to twice the size of the
- * state. With L bytes of images, the log takes at most about 3 × L plus three segments.
+ * state. With L bytes of images, the log takes at most about 3 × L plus three segments. `renew`
+ * rewrites them without a budget, so that deleted data leaves a quiet node too.
  */
 import type { RecordKind } from "./records.ts";
 
@@ -82,6 +83,10 @@ export class Cleaning {
   #lastChange = nowhere;
   /** The partition whose image was started most recently. */
   #latest: Kept | undefined;
+  /** The write batch at the last call of `renew`. */
+  #lookedAt = Infinity;
+  /** All records before this write batch are to be replaced by images, in segments of their own. */
+  renewedFrom = nowhere;
 
   constructor(segmentBytes: number) {
     this.#segmentBytes = segmentBytes;
@@ -101,6 +106,16 @@ export class Cleaning {
   /** Whether this log has the needed records of every known partition on disk. */
   get isComplete(): boolean {
     return this.#missing === 0;
+  }
+
+  /**
+   * Replaces the whole log by images, unless it has no changes, or nothing from before the last call.
+   * @param group the write batch that takes the next record
+   */
+  renew(group: number): void {
+    const oldest = this.#segments[0]?.firstGroup ?? Infinity;
+    if (oldest <= this.#lastChange && oldest <= this.#lookedAt) this.renewedFrom = group;
+    this.#lookedAt = group;
   }
 
   /** Resets the bookkeeping for a new log, which needs an image of every partition. */
@@ -208,6 +223,7 @@ export class Cleaning {
     const [oldest] = this.#kept.values();
     if (oldest === undefined) return undefined;
     if (this.#isRestarting) return oldest.begun === nowhere ? oldest.partition : undefined;
+    if (oldest.begun < this.renewedFrom) return oldest.partition;
     // Nothing has changed since the oldest image, so rewriting it would only lengthen the log.
     if (oldest.begun > this.#lastChange) return undefined;
     return this.#earned > 0 ? oldest.partition : undefined;

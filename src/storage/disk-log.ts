@@ -339,6 +339,11 @@ export class DiskLog {
     return this.#writer === undefined ? undefined : this.#cleaning.next();
   }
 
+  /** Makes `nextImage` name every partition, unless the log has turned over since the last call. */
+  renew(): void {
+    this.#cleaning.renew(this.#backlog.openGroup);
+  }
+
   /**
    * Starts a new log after a failure; retry it periodically. Once all images that `nextImage` names
    * are on disk, the new log replaces the old one. Until then nothing is reported as synced, and a

@@ -63,6 +63,17 @@ export async function discardLog(folder: Folder): Promise<void> {
   await folder.syncFolder("");
 }
 
+/** Renames the current log, so that the next reader starts empty. Returns its new name. */
+export async function setLogAside(folder: Folder, wallNow: number): Promise<string> {
+  const logs = await findLogs(folder);
+  const name = logs.asideName(wallNow);
+  await removeLeftovers(folder, logs.leftovers);
+  await folder.syncFolder("");
+  await folder.rename(logs.current!, name);
+  await folder.syncFolder("");
+  return name;
+}
+
 /** Deletes the partly created segment files that a killed process left in the log's folder. */
 export async function removeUnnamed(folder: Folder, log: string): Promise<void> {
   for (const { name } of await folder.list(log)) {

@@ -58,12 +58,15 @@ export class SegmentWriter {
    * after a failure.
    */
   async write({ number, address, records }: Group): Promise<void> {
-    const { marker, segmentBytes, clock } = this.#options;
+    const { marker, segmentBytes, clock, cleaning } = this.#options;
     const startedAt = clock.now();
     const buffers = [groupHeader(marker, number, records), ...records];
     const last = this.#open;
     const version = this.#options.version();
-    const goesOn = last?.version === version && last.segment.bytes < segmentBytes;
+    const isRenewed = ({ firstGroup }: Segment): boolean =>
+      firstGroup < cleaning.renewedFrom && cleaning.renewedFrom <= number;
+    const goesOn =
+      last?.version === version && last.segment.bytes < segmentBytes && !isRenewed(last.segment);
     if (!goesOn) buffers.unshift(segmentHeader(marker, version));
     const { file, segment } = goesOn ? last : await this.#begin(number, version);
     await file.write(buffers);

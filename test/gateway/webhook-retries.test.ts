@@ -65,8 +65,10 @@ test("an event is remembered for idempotencyKeyMs, but a failure in a failover i
   faults.onRun = () => undefined;
   assert.equal(await deliver("second"), 500);
 
-  await time.sleep(75 * minuteMs);
+  await time.sleep(minuteMs);
+  assert.deepEqual([await deliver("first"), await deliver("second")], ["1", "2"]);
+  await time.sleep(74 * minuteMs);
   assert.deepEqual([await deliver("first"), await deliver("second")], ["1", "2"]);
   await time.sleep(30 * minuteMs);
-  assert.deepEqual([await deliver("first"), await deliver("second")], ["3", "2"]);
+  assert.deepEqual([await deliver("first"), await deliver("second")], ["3", "4"]);
 });

@@ -51,15 +51,13 @@ export class LossRun {
 
   async perform(): Promise<void> {
     const { time } = this.#cluster;
-    const { hasDisks, bucket, replicas } = this.#setting.scenario;
-    const returns = hasDisks ? this.#plan.returns : "never";
+    const { bucket, replicas } = this.#setting.scenario;
+    const returns = this.#returns;
     this.#survivors = this.#cluster.running().map(({ identity }) => identity.id);
     while (this.#survivors.length <= replicas) this.#add();
     if (!(await this.#rest()) || !(await this.#save())) return;
     const before = contentsOf(this.#cluster.running());
     const { victims, lost } = this.#loseOwners();
-    const isLost = (name: EntityName) =>
-      lost.includes(this.#any.parts.partitions.partitionOf(name));
     const restart = (): void => victims.forEach((id) => this.#start(id));
     if (!(await this.#forget(victims))) return;
     if (bucket === undefined) {
@@ -72,34 +70,50 @@ export class LossRun {
     if (returns !== "before" && !(await this.#recover())) return;
     // Durable calls need the seats of the lost owners filled.
     while (returns === "after" && 2 * this.#survivors.length <= replicas) this.#add();
-    if (!(await this.#rest())) return;
+    if ((await this.#rest()) && (await this.#write(restart))) await this.#judgeKeys(before, lost);
+  }
+
+  get #returns(): LossScenario["returns"] | "never" {
+    return this.#setting.scenario.hasDisks ? this.#plan.returns : "never";
+  }
+
+  /** Writes to some keys, while owners that are late come back. Returns whether the cluster then comes to rest. */
+  async #write(restart: () => void): Promise<boolean> {
+    const { time } = this.#cluster;
     const series = new Series(time.timers);
     series.last = Math.max(0, ...numbersIn(this.#cluster.running()));
     const first = series.last + 1;
     series.write(200, () => this.#any);
     await time.sleep(2_000);
-    if (returns === "after") restart();
+    if (this.#returns === "after") restart();
     await time.sleep(2_000);
     series.end();
-    if (!(await this.#rest()) || !(await this.#save())) return;
-
+    if (!(await this.#rest()) || !(await this.#save())) return false;
     const numbers = numbersIn(this.#cluster.running());
     this.#check("R2", series.last < first + 4 ? "a key takes no calls" : undefined);
     for (let number = first; number <= series.last; number++)
       this.#check("R2", numbers.includes(number) ? undefined : `number ${number} is missing`);
+    return true;
+  }
+
+  async #judgeKeys(
+    before: ReadonlyMap<EntityName, unknown>,
+    lost: readonly number[],
+  ): Promise<void> {
+    const returns = this.#returns;
     const after = contentsOf(this.#cluster.running());
-    const aside = await time.settled(this.#keysAside());
-    const mustBeEmpty = bucket === undefined && (returns === "after" || returns === "never");
-    const mayBeEmpty = mustBeEmpty || (bucket === undefined && returns === "meanwhile");
+    const aside = await this.#cluster.time.settled(this.#keysAside());
+    const { partitions } = this.#any.parts;
+    const mayBeEmpty = this.#setting.scenario.bucket === undefined && returns !== "before";
     for (const [name, state] of before) {
       const isBlank = Object.keys(state as object).length === 0;
       if (isBlank || name.startsWith("latticework.") || this.#expiring.has(name)) continue;
-      const isGone = mayBeEmpty && isLost(name) && !after.has(name);
-      const isRight =
-        isGone || (isDeepStrictEqual(state, after.get(name)) && !(mustBeEmpty && isLost(name)));
+      const isLost = lost.includes(partitions.partitionOf(name));
+      const isGone = isLost && mayBeEmpty && (returns !== "meanwhile" || !after.has(name));
+      const isRight = isDeepStrictEqual(isGone ? undefined : state, after.get(name));
       const change = `${name} was ${JSON.stringify(state)}, and is ${JSON.stringify(after.get(name))}`;
       this.#check("R2", isRight ? undefined : change);
-      if (isLost(name) && (returns === "after" || (isGone && returns === "meanwhile")))
+      if (isLost && (returns === "after" || (isGone && returns === "meanwhile")))
         this.#check("R3", aside.has(name) ? undefined : `${name} was not set aside`);
     }
   }
@@ -144,7 +158,7 @@ export class LossRun {
       this.#start(id);
       await time.sleep(10_000);
     }
-    for (const untilAt = time.now + limitMs; time.now < untilAt; await time.sleep(1_000)) {
+    for (const untilAt = time.now + limitMs; time.now < untilAt;) {
       const node = this.#any;
       const { lostCount, awaited, problem } = await time.settled(refounderOf(node).recover(true));
       if (lostCount === 0 && problem === undefined) return true;
@@ -153,6 +167,7 @@ export class LossRun {
         const asked = this.#cluster.running().find((one) => knowsAsMissing(one, id));
         if (this.#cluster.life(id).state !== "up") asked?.forget(id);
       }
+      await time.sleep(1_000);
     }
     this.#check("R2", "the partitions stay lost");
     return false;
@@ -184,11 +199,12 @@ export class LossRun {
 
   #rest(): Promise<boolean> {
     return this.#expect("R2", () => {
+      // Too few nodes may be left for any to be ready.
       const starting = [...this.#cluster.lives.values()].find(
-        ({ state, node }) => state === "up" && node?.isReady !== true,
+        ({ state, node }) => state === "up" && node?.parts.isOpen !== true,
       );
       const nodes = this.#cluster.running();
-      if (starting !== undefined) return `${starting.id} is not ready`;
+      if (starting !== undefined) return `${starting.id} admits no clients`;
       return viewsDiffer(nodes.map(({ parts }) => parts)) ?? whyBusy(nodes);
     });
   }

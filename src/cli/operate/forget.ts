@@ -14,11 +14,9 @@ import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
-  const [word] = invocation.words;
   const startsEmpty = invocation.options["start-empty"] === true;
-  const { mayLoseDecisions, unheard = [] } = await operator.status();
-  const id =
-    word === undefined || unheard.includes(word) ? word : (await memberOf(operator, word)).id;
+  const { mayLoseDecisions, unheard } = await operator.status();
+  const id = await idOf(operator, invocation.words[0], unheard);
   if (mayLoseDecisions) terminal.caveat({ warning: lostDecisionsWarning }, lostDecisionsWarning);
   const question = questionOf(id, startsEmpty);
   if (invocation.options["yes"] !== true && !(await terminal.confirm(question))) {
@@ -27,17 +25,28 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (id !== undefined) await operator.post(`forget/${encodeURIComponent(id)}`);
   const isAskedFor = id === undefined || startsEmpty;
   const recovery = await recover(operator, startsEmpty, isAskedFor);
-  const lines = recovery === undefined ? [] : recoveryText(recovery).map(printable);
-  const done = id === undefined ? [] : [`the cluster continues without ${id}`];
-  terminal.result(
-    { forgotten: id, ...(lines.length > 0 && { recovery }) },
-    () => [...done, ...lines].join("\n") || "every partition has an owner",
-  );
+  const { lines, hasFailed } = outcomeOf(id, recovery);
+  terminal.result({ forgotten: id, recovery }, () => lines.join("\n"));
   terminal.next(["status", ...givenNode(invocation)]);
-  // Nodes are forgotten one by one, so waiting for the next is no failure.
-  const isWaiting = recovery !== undefined && recovery.lostCount > 0 && id === undefined;
-  return isAskedFor && (isWaiting || recovery?.problem !== undefined) ? 1 : undefined;
+  return isAskedFor && hasFailed ? 1 : undefined;
 };
+
+async function idOf(operator: Operator, word?: string, unheard: readonly string[] = []) {
+  return word === undefined || unheard.includes(word) ? word : (await memberOf(operator, word)).id;
+}
+
+function outcomeOf(id: string | undefined, recovery: Recovery | undefined) {
+  const lines = [
+    ...(id === undefined ? [] : [`the cluster continues without ${id}`]),
+    ...(recovery === undefined ? [] : recoveryText(recovery).map(printable)),
+  ];
+  // Nodes are forgotten one by one, so waiting for the next is no failure.
+  const isWaiting = id === undefined && (recovery?.lostCount ?? 0) > 0;
+  return {
+    lines: lines.length > 0 ? lines : ["every partition has an owner"],
+    hasFailed: isWaiting || recovery?.problem !== undefined,
+  };
+}
 
 function questionOf(id: string | undefined, startsEmpty: boolean): string {
   const ofNode = `Data that only ${id} held will be lost, and the node can only rejoin after a restart.`;

@@ -3,6 +3,7 @@
  * consists of frozen copies of the partitions that the node led at that instant. A cut that takes
  * too much memory is dropped, which fails only its backup.
  */
+import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, NodeId, PartitionId } from "../../model/ids.ts";
 import { sharesWithinKeys } from "../../model/memory-shares.ts";
@@ -186,6 +187,7 @@ export class HeldCuts {
       const message = `${self} takes part in ${cutsMax} backups already: wait until one has ended`;
       throw new LatticeError("overloaded", message);
     }
+    assert(!this.#cuts.has(id), "a cut is frozen once, or its first pause would never end");
     const keptAt = platform.clock.now();
     const cut: HeldCut = { parts: new Map(), resume: turns.pause(), keptAt, problem: undefined };
     this.#cuts.set(id, cut);
@@ -289,6 +291,7 @@ export class HeldCuts {
     part.copy.release();
     part.unpin?.();
     this.#bytes -= part.bytes;
+    assert(this.#bytes >= 0, "a cut frees no more memory than it has counted");
   }
 }
 

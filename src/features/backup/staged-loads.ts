@@ -1,4 +1,5 @@
 /** The loads whose rows are arriving at this node, as the primary of their keys (`load-rows.ts`). */
+import { assert } from "../../model/assert.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Timer } from "../../platform/platform.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -41,9 +42,10 @@ export class StagedLoads {
   }
 
   /** Returns the rows that a load has brought in this term, and counts that as its progress. */
-  rowsOf(id: string, { isFork, writer }: Draft): StagedRows | undefined {
+  rowsOf(id: string, { isFork, writer, entity }: Draft): StagedRows | undefined {
     const load = this.#byId.get(id);
     if (isFork || load?.rows.writer !== writer) return undefined;
+    assert(load.name === entity.name, "the rows of a load go to one key");
     this.#step(id, load);
     return load.rows;
   }

@@ -6,6 +6,7 @@
  *     survey ─▶ freeze: turns pause ─▶ (all have answered: the instant) ─▶ confirm: turns resume
  */
 import { isFinal } from "../../membership/member.ts";
+import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -50,9 +51,15 @@ export async function takeCut(runtime: Runtime): Promise<Cut> {
       nodes.map((node) => runtime.requests.ask(node, cutOperation, request, { timeoutMs })),
     );
   try {
-    holdersOf(runtime, await demand({ step: "freeze", id, pauseMs }, pauseMs));
+    const frozen = await demand({ step: "freeze", id, pauseMs }, pauseMs);
+    holdersOf(runtime, frozen);
     const at = runtime.clusterNow();
     const holders = holdersOf(runtime, await demand({ step: "confirm", id }, confirmMs));
+    const frozenBy = new Map(frozen.map(({ node, partitions }) => [node, new Set(partitions)]));
+    assert(
+      holders.every((node, partition) => frozenBy.get(node)!.has(partition)),
+      "each partition of a cut was frozen before the instant, by the node that confirms it afterwards",
+    );
     const members = [...runtime.cluster.members.values()].filter(({ status }) => !isFinal(status));
     const absent = members.map((member) => member.id).filter((node) => !nodes.includes(node));
     return { id, at, holders, absent };

@@ -1,4 +1,5 @@
 /** Changes the head of this node's own bucket by compare-and-swap, one change at a time. */
+import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { Archive, VersionedHead } from "./archive.ts";
@@ -49,7 +50,7 @@ export class HeadKeeper {
    * @param next returns `undefined` to leave the head as it is
    */
   change(next: (head: Head | undefined) => NewHead | undefined): Promise<Head | undefined> {
-    const { clock, ids } = this.#platform;
+    const { clock } = this.#platform;
     return this.#inTurn(async () => {
       const refusedVersions = new Set<string | undefined>();
       for (let count = 0; count < swapsMax; count++) {
@@ -57,8 +58,7 @@ export class HeadKeeper {
         const old = known === "missing" ? undefined : known;
         const changed = next(old?.head);
         if (changed === undefined) return old?.head;
-        const amended = await this.#amend(old?.head, changed);
-        const head = { ...amended, serial: ids.unique() };
+        const head = await this.#complete(old?.head, changed);
         const begunAt = clock.now();
         this.#known = "unknown";
         const version = await this.#archive.swapHead(head, old?.version);
@@ -78,6 +78,14 @@ export class HeadKeeper {
               "a store with consistent reads and If-Match, and no cache in front of it",
       );
     });
+  }
+
+  async #complete(old: Head | undefined, next: NewHead): Promise<Head> {
+    assert(
+      next.instant !== undefined || old?.instant === undefined,
+      "a head that has named an instant always names one, or the prefix would pass for empty",
+    );
+    return { ...(await this.#amend(old, next)), serial: this.#platform.ids.unique() };
   }
 
   async #fetch(): Promise<VersionedHead | undefined> {

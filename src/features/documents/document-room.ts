@@ -47,6 +47,8 @@ export interface Editor {
   writes: boolean;
   /** The write permission that was last reported to the editor. */
   canWrite: boolean;
+  /** Whether it is a `y-websocket` client. */
+  isPlain: boolean;
   /** When the editor last joined, polled or was answered. */
   seenAt: number;
   awareness: AwarenessEntry | undefined;
@@ -66,6 +68,8 @@ export class DocumentRoom {
   readonly editors = new Map<string, Editor>();
   /** When the last editor left the document, or else when the room was created. */
   usedAt: number;
+  /** Whether a `y-websocket` client that may write has been here, and the document does not say so yet. */
+  hasNewVisit = false;
   readonly #platform: Platform;
   readonly #show: () => Shown;
   /** The editors that have shared an awareness state, by Yjs client id. */
@@ -90,7 +94,15 @@ export class DocumentRoom {
    * Adds an editor, and returns the content that it lacks.
    * @throws LatticeError `permission_denied`, `invalid_argument`, or the rejection `stale`
    */
-  join(editor: Editor, { document: known, vector, writes }: RequestOf<"join">): Joined {
+  /** Whether a `y-websocket` client that may write is here, or its visit has yet to be stored. */
+  get isVisited(): boolean {
+    return (
+      this.hasNewVisit || [...this.editors.values()].some((one) => one.isPlain && one.canWrite)
+    );
+  }
+
+  join(editor: Editor, request: RequestOf<"join">): Joined {
+    const { document: known, vector, writes, isPlain } = request;
     const yjs = requireYjs();
     const { shown, log, subject } = this.#look();
     editor.writes = writes;
@@ -105,6 +117,8 @@ export class DocumentRoom {
         : known !== id || shown.hasExpired;
     if (isStale) throw shown.degraded ? undecided(rejection("stale")) : rejection("stale");
     editor.canWrite = canWrite;
+    editor.isPlain = isPlain === true;
+    this.hasNewVisit ||= editor.isPlain && canWrite;
     this.editors.set(editor.name, editor);
     return {
       log: log.id,

@@ -31,6 +31,7 @@ import {
   type RequestOf,
   type Shown,
 } from "./document-room.ts";
+import { mayBeOffline, noteVisit } from "./plain-editors.ts";
 import { readRequest } from "./requests.ts";
 
 const roundMs = 1_000;
@@ -268,12 +269,18 @@ export class DocumentServer {
           this.#heldBytes +=
             overheadBytes + (editor.awareness?.[2].length ?? 0) + bytesOf(editor.parts);
       }
+      if (room.isVisited) noteVisit(this.#runtime, room, this.#committed(room));
       if (room.editors.size > 0) room.answer(room.editors.values(), now - pollMs);
       else this.#compactIfIdle(room, now - room.usedAt);
     }
     this.#hasRounds = this.#rooms.size > 0;
     if (this.#hasRounds) scheduler.after(roundMs, this.#makeRound);
   };
+
+  /** Unlike `visible`, this does not keep the document parsed. */
+  #committed({ address }: DocumentRoom): Entity | undefined {
+    return this.#runtime.partitions.replica(address.partition)?.committedEntity(address.name);
+  }
 
   /**
    * Whether any member is unreachable, so that there may be editors on the other side of a network
@@ -285,16 +292,16 @@ export class DocumentServer {
   }
 
   #compactIfIdle(room: DocumentRoom, idleMs: number): void {
-    const { partitions, turns, settings } = this.#runtime;
+    const { turns, settings } = this.#runtime;
     const { address } = room;
-    // This avoids `visible`, which would keep the document parsed.
-    const entity = partitions.replica(address.partition)?.committedEntity(address.name);
+    const entity = this.#committed(room);
     const isLarge = (entity?.documents.bytes ?? 0) > settings.historyBytes;
     const { compactAfterMs } = documentsOf(room.registered);
     const patience = idleMs >= compactAfterMs && this.#missesNodes() ? splitPatience : 1;
     if (isLarge && idleMs < patience * compactAfterMs) return;
     this.#close(room);
-    if (!isLarge) return;
+    // The next change, editor or takeover opens the room again.
+    if (!isLarge || mayBeOffline(this.#runtime, room, entity!)) return;
     const isAlone = (): boolean => (this.#rooms.get(address.name)?.editors.size ?? 0) === 0;
     // If compaction fails, the next change or editor triggers it again.
     turns.runInternal(
@@ -311,6 +318,7 @@ function newEditor(name: string, principal: string): Editor {
     principal,
     writes: false,
     canWrite: false,
+    isPlain: false,
     seenAt: 0,
     awareness: undefined,
     parts: [],

@@ -4,13 +4,15 @@ import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 
+/** A primary may have to read all keys of a partition, and cold ones from its disk. A broken link ends the wait. */
+const timeoutMs = 3_600_000;
+
 /** @throws LatticeError `unavailable` for any failure, since the primary may be changing just now */
 export async function askPrimary<Input, Answer>(
   { requests }: Pick<Runtime, "requests">,
   node: NodeId,
   request: RequestName<Input, Answer>,
   input: NoInfer<Input>,
-  timeoutMs: number,
 ): Promise<Answer> {
   try {
     return await requests.ask(node, request, input, { timeoutMs });

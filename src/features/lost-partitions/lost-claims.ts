@@ -25,8 +25,6 @@ interface Question {
 
 type Held = readonly [id: string, holder: EntityName, name: string];
 
-/** A primary reads all keys of the partition, and cold ones from its disk. */
-const scanMs = 3_600_000;
 const requestsAtOnce = 64;
 
 export async function claimsHeldIn(runtime: Runtime, question: Question): Promise<Held[]> {
@@ -68,7 +66,7 @@ export class LostClaims {
     const others = [...Array(routes.partitionCount).keys()].filter((one) => !lost.includes(one));
     await inGroups(others, async (partition) => {
       const node = routes.primaryOf(partition);
-      const found = await askPrimary(runtime, node, heldClaimsRequest, { partition, lost }, scanMs);
+      const found = await askPrimary(runtime, node, heldClaimsRequest, { partition, lost });
       for (const held of found) claims.#note(held);
     });
     return claims;
@@ -124,8 +122,9 @@ export class LostClaims {
       for (let rival = await bid(null); rival !== null; rival = await bid(rival.ticket)) {
         // A rival that was lost too has taken the value after the instant, and so has lost it again.
         if (this.#isWaiting(rival.candidate)) continue;
-        if ((await request(asking, rival.candidate, "(claim-contest)", id)) !== "free")
-          return this.#noteDuplicate(held, rival.candidate);
+        if ((await request(asking, rival.candidate, "(claim-contest)", id)) === "free") continue;
+        this.#noteDuplicate(held, rival.candidate);
+        return;
       }
     } catch (cause) {
       throw new LatticeError("unavailable", (cause as Error).message, { cause });

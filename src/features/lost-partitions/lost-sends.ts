@@ -24,7 +24,6 @@ type Send = readonly [target: EntityName, caller: string, number: number, sentAt
 type Arrival = "done" | "due" | "unknown";
 
 const sendsAtOnce = 1_024;
-const answerMs = 30_000;
 const noneSettled = { received: 0, settled: 0 };
 
 export function arrivalsOf(runtime: Runtime, sends: readonly Send[]): Arrival[] {
@@ -95,7 +94,7 @@ async function askTargets(
         const caller = outboxCaller(sender, entry.writer);
         return [targetOf(entry), caller, entry.number, hybridTimeToMs(entry.hybridTime)];
       });
-      const answers = await askPrimary({ requests }, node, arrivalsRequest, sends, answerMs);
+      const answers = await askPrimary({ requests }, node, arrivalsRequest, sends);
       some.forEach((entry, index) => arrivals.set(entry, answers[index]!));
     }
   }

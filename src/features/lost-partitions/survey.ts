@@ -1,7 +1,12 @@
 /** Asks all nodes which partitions have no owner left (rule 34 of `replication/README.md`). */
 import { LatticeError } from "../../model/error.ts";
-import { nodeOf, processId, type NodeId, type PartitionId } from "../../model/ids.ts";
-import type { ProcessId } from "../../model/ids.ts";
+import {
+  nodeOf,
+  processId,
+  type NodeId,
+  type PartitionId,
+  type ProcessId,
+} from "../../model/ids.ts";
 import { epochOf } from "../../model/term.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";

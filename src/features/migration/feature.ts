@@ -9,6 +9,7 @@ import { logThrown, messageOf, nothing, turnError } from "../../runtime/turns/tu
 import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import { changedKindsOf } from "./changed-kinds.ts";
 import { FailedMigrations } from "./failed-migrations.ts";
 import { migrate, migrationSite, tryMigration } from "./migration.ts";
 import { emptyHandler, migrateOperation, migrationStorer } from "./store.ts";
@@ -20,6 +21,7 @@ const changesAgain =
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
     failedMigrations: FailedMigrations["byFunction"];
+    changedKinds(): Promise<readonly string[]>;
     migrationFailure(words: readonly string[]): ReturnType<FailedMigrations["check"]>;
   }
 }
@@ -52,6 +54,7 @@ export function migrationFeature(runtime: Runtime): Migrations {
     onPartition: (partition) => failed.forgetPartition(partition),
     reports: {
       failedMigrations: () => failed.byFunction(),
+      changedKinds: () => changedKindsOf(runtime),
       migrationFailure: ([name = ""]) => failed.check(name),
     },
     operations: { [migrateOperation]: emptyHandler(runtime) },

@@ -3,7 +3,7 @@
  * confirms each primary before it is read. What the search has shown is then added to the session.
  */
 import type { PartitionId } from "../../model/ids.ts";
-import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
+import type { SeenPosition } from "../../model/log-position.ts";
 import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -42,7 +42,5 @@ export function positionsOf(runtime: Runtime, partitions: readonly PartitionId[]
 
 /** Adds what a search has shown to the session of the turn that made it. */
 export function noteSearched(turn: Turn, seen: readonly SeenPosition[]): void {
-  const known = turn.seenByAsks;
-  const count = Math.max(known.length, searchedPositionsMax);
-  turn.noteSeen(newestPositions([...known, ...seen]).slice(0, count));
+  turn.noteSeen(seen, Math.max(turn.seenByAsks.length, searchedPositionsMax));
 }

@@ -6,6 +6,7 @@
  */
 import type { TaskError } from "../../definition/task-view.ts";
 import { isLive } from "../../membership/member.ts";
+import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -447,6 +448,7 @@ export class TaskDriver {
       this.#busy.delete(busy);
       this.#lookSoon(this.#led.get(led.name));
     };
+    assert(!this.#busy.has(busy), "a task has one claim or end under way at a time");
     this.#busy.add(busy);
     const attempt = async (): Promise<void> => {
       try {

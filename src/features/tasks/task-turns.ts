@@ -5,6 +5,7 @@
 import type { Caller } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
 import type { TaskEnd } from "../../definition/tasks.ts";
+import { assert } from "../../model/assert.ts";
 import { noBytes } from "../../model/empty.ts";
 import type { Acks } from "../../model/acks.ts";
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
@@ -95,6 +96,7 @@ export class TaskTurns {
     let result: T | undefined;
     const trigger = new TaskTrigger(entity, ["task", token]);
     trigger.before = (draft) => {
+      assert(!draft.isFork, "a fork adds requests, but never changes a task's progress");
       const hasExpired = draft.entity.hasExpired(this.#runtime.expiryNow());
       result = change(hasExpired ? undefined : StoredTask.find(draft.taskRecords, token), draft);
     };
@@ -139,8 +141,13 @@ export class TaskTurns {
       if (task?.isClaimedBy(claim) !== true || isOutcome(task.get(entry))) throw superseded();
     };
     trigger.after = ({ taskRecords }, result) => {
+      const task = StoredTask.find(taskRecords, token);
+      assert(
+        !isOutcome(task?.get(entry)),
+        "a call's handler commits together with its only outcome",
+      );
       recorded = { state: "done", result: result.slice(), ...stamps() };
-      StoredTask.find(taskRecords, token)?.set(entry, recorded);
+      task?.set(entry, recorded);
     };
     let outcome: Outcome | undefined;
     let failure: TaskError | undefined;
@@ -265,6 +272,10 @@ function apply(task: StoredTask, draft: Draft, change: Change, { clusterNow }: R
   switch (change.type) {
     case "step": {
       const entry = `step:${change.name}` as const;
+      assert(
+        task.get(entry)?.state !== "done" || change.record.state !== "running",
+        "a step whose result is recorded never runs again",
+      );
       task.set(entry, withHistory(change.record, task.get(entry), clusterNow()));
       return;
     }

@@ -2,6 +2,7 @@
 import { noop } from "../../model/empty.ts";
 import { isCutShort, LatticeError, refusalCodes } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
+import { warnOnce } from "../../runtime/diagnostics/warn-once.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { firstFinding } from "../../runtime/turns/circles.ts";
@@ -29,6 +30,9 @@ import type { Services } from "./services.ts";
 import { TurnCalls, type CallingPart } from "./turn-calls.ts";
 
 const tellMs = 1_000;
+const pageLimitWarning =
+  `a transaction's pages have read more than ${limits.calledKeysMax} keys of one node, and the others ` +
+  "are read without a lock: split the transaction";
 
 export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   readonly isRoot = false;
@@ -113,7 +117,11 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const isRefused = known
       ? this.#isUsedByCaller(known)
       : branch.pageKeys.size >= limits.calledKeysMax;
-    if (this.isOfPage && isRefused) return false;
+    if (this.isOfPage && isRefused) {
+      const { logger } = this.#services.runtime.platform;
+      if (!known) warnOnce(logger, this.#address.functionName, pageLimitWarning);
+      return false;
+    }
     const key = branch.keyAt(this.#address);
     if (this.isOfPage && known === undefined) branch.pageKeys.add(key);
     this.#step = this.#enter(key, mode);

@@ -8,7 +8,7 @@ import { refusalText } from "../../views/failure-rows.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { failedTaskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { DoctorView, Finding, RefusedView, Remark } from "../../views/views.ts";
-import { counted } from "../../views/wording.ts";
+import { counted, printable } from "../../views/wording.ts";
 import { bucketFindingsOf, bucketNowOf, savedAsideOf } from "./bucket.ts";
 import { slowReadRemarks } from "./cold-reads.ts";
 import { conflictsOf } from "./conflicts.ts";
@@ -47,6 +47,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     savedAside,
     now,
     misfits,
+    changedKinds,
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
@@ -63,6 +64,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     savedAsideOf(node),
     bucketNowOf(node),
     survey(node, "misfits"),
+    survey(node, "changedKinds"),
   ]);
   const troubles = troublesOf(members, health, new Visibility(principal, node.registry)).map(
     (trouble) => ({ isGood: false, ...trouble }),
@@ -75,6 +77,10 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const warnings: readonly Remark[] = [
     ...savedAside,
     ...conflicts,
+    ...[...new Set([...changedKinds.values()].flat())].map((what) => ({
+      what: printable(what),
+      advice: "declare the old kind again, and give the new field another name",
+    })),
     ...strainRemarks(strain, node.parts.settings.partitionCount),
     ...largePartitionRemarks(largest),
     ...missingStandbyRemarks(statuses),

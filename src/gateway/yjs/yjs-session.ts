@@ -92,7 +92,8 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
   constructor(platform: Platform, connection: Connection, ask: AskDocument, onEnd: () => void) {
     this.#platform = platform;
     this.#connection = connection;
-    this.#ask = ask;
+    this.#ask = (request, options) =>
+      ask(request.type === "join" ? { ...request, isPlain: true } : request, options);
     this.#onEnd = onEnd;
     this.#timer = platform.timers.after(limits.helloDeadlineMs, () => {
       connection.close(closeCodes.tryLater, "no state vector came");

@@ -12,10 +12,11 @@ import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
-import type { Timers } from "../../platform/platform.ts";
+import type { Logger, Timers } from "../../platform/platform.ts";
 import { errorCodeOf } from "../../routing/retry-policy.ts";
 import { replyFlags, type CallMessage } from "../../wire/messages.ts";
 import type { Defects } from "../diagnostics/defects.ts";
+import { sessionLimitWarning, warnOnce } from "../diagnostics/warn-once.ts";
 import type { Links } from "../links/links.ts";
 import { answering, type NodeRequest, type Operations, type RequestName } from "../operations.ts";
 import type { Attempts } from "./attempts.ts";
@@ -27,6 +28,7 @@ export interface NodeRequestsOptions {
   /** Timers that are cancelled when the node stops. */
   readonly timers: Pick<Timers, "after">;
   readonly defects: Defects;
+  readonly logger: Logger;
   readonly links: Pick<Links, "link" | "upLinks">;
   readonly attempts: Attempts;
   readonly operations: Operations;
@@ -111,7 +113,7 @@ export class NodeRequests {
 
   /** Handles an incoming node-level request, and sends the answer to `origin`. */
   serve(call: CallMessage, origin: Origin): CallUnderWay {
-    const { self: node, defects } = this.#options;
+    const { self: node, defects, logger } = this.#options;
     const { id, operation, functionName, timeoutMs, hop: hops } = call;
     let isOpen = true;
     const end = (answer?: Parameters<Origin["answer"]>[0]): void => {
@@ -122,7 +124,9 @@ export class NodeRequests {
     };
     let seen: readonly SeenPosition[] | undefined;
     const noteSeen = (more: readonly SeenPosition[]): void => {
-      seen = newestPositions([...(seen ?? []), ...more]).slice(0, limits.seenPositionsMax);
+      const all = newestPositions([...(seen ?? []), ...more]);
+      if (all.length > limits.seenPositionsMax) warnOnce(logger, functionName, sessionLimitWarning);
+      seen = all.slice(0, limits.seenPositionsMax);
     };
     const reply = (value: Uint8Array): void => {
       const flags = seen === undefined ? 0 : replyFlags.seen;

@@ -15,7 +15,7 @@ import type { Entity } from "../../state/entity.ts";
 import { CacheFiles, type CacheOptions } from "../../storage/cache-files.ts";
 import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
-import { discardLog } from "../../storage/log-folders.ts";
+import { discardLog, setLogAside } from "../../storage/log-folders.ts";
 import { ofNode } from "../../storage/records.ts";
 import { stagesOf, stepDemandedAt } from "../cluster/format-stage.ts";
 import { ColdReader } from "./cold-reader.ts";
@@ -31,6 +31,9 @@ import { readDisk, type DiskIdentity, type ReadOptions } from "./read-disk.ts";
 const lingerMs = 20;
 /** After a disk failure, the node tries to start a new log at this interval. */
 const restartMs = 5_000;
+/** Deleted data is cleaned out of the log at this interval, if writes have not displaced it. */
+const cleanMs = 86_400_000;
+const cleanLookMs = 600_000;
 /** The number of partition images that log compaction writes before it pauses. */
 const imagesAtOnce = 8;
 const imagePauseMs = 10;
@@ -92,6 +95,7 @@ export class NodeDisk {
   #isTelling = false;
   #restartTimer: Timer | undefined;
   #imageTimer: Timer | undefined;
+  #cleanTimer: Timer | undefined;
   #isClosed = false;
 
   private constructor(options: NodeDiskOptions) {
@@ -149,6 +153,19 @@ export class NodeDisk {
     }
     await disk.close();
     return NodeDisk.open(options);
+  }
+
+  /** Closes this disk before `begin`, moves its log aside, and opens the folder again without one. */
+  async startAfresh(why: string): Promise<NodeDisk> {
+    const { folder, platform } = this.#options;
+    await this.close();
+    await folder.hold();
+    const name = await setLogAside(folder, platform.clock.wallNow());
+    await folder.close();
+    platform.logger.warn(
+      `${why}: this node starts from there. You can delete ${folder.path}/${name}`,
+    );
+    return NodeDisk.open(this.#options);
   }
 
   /**
@@ -264,7 +281,9 @@ export class NodeDisk {
    */
   async begin(owner: DiskIdentity, events: DiskEvents): Promise<void> {
     this.#events = events;
-    this.#owner = { ...owner, hasAllInMemory: !this.#host.hasColdKeys };
+    const cleanedAt = owner.cleanedAt ?? this.#options.platform.clock.wallNow();
+    this.#owner = { ...owner, hasAllInMemory: !this.#host.hasColdKeys, cleanedAt };
+    this.#cleanLater();
     this.#firstMark = this.#writeOwner();
     await this.ownerSynced(() => true);
     const { failure } = this;
@@ -357,6 +376,7 @@ export class NodeDisk {
     this.#isClosed = true;
     this.#restartTimer?.cancel();
     this.#imageTimer?.cancel();
+    this.#cleanTimer?.cancel();
     await this.#pacer.close();
     for (const cache of this.#caches) await cache.close();
     await this.#log.close();
@@ -384,6 +404,18 @@ export class NodeDisk {
     if (this.#failure !== undefined) this.#recovered();
     this.#tell();
     if (this.#imageTimer === undefined) this.#writeImages();
+  }
+
+  #cleanLater(): void {
+    const { clock, timers } = this.#options.platform;
+    this.#cleanTimer = timers.after(cleanLookMs, () => {
+      this.#cleanLater();
+      const now = clock.wallNow();
+      if (Math.abs(now - this.#owner!.cleanedAt!) < cleanMs || !this.isWritable) return;
+      this.#log.renew();
+      // The sync of this record begins the images.
+      this.note({ cleanedAt: now });
+    });
   }
 
   /** Compacts the log by writing partition images, a few at a time. */

@@ -37,6 +37,8 @@ export interface DiskIdentity extends Partial<FormatStages> {
   readonly hasAllInMemory?: boolean;
   /** The highest epoch that was announced for lost partitions. Versions before 0.7.0 ignore this too. */
   readonly epoch?: number;
+  /** The wall-clock time at which the log was last cleaned of deleted data. They ignore this too. */
+  readonly cleanedAt?: number;
 }
 
 export interface ReadOptions extends RestoreOptions {

@@ -2,6 +2,7 @@
  * Runs a batch of sends at their target. Each call is a turn of its own, which begins as soon as
  * the one before it has run, without waiting for copies. The rules are in `README.md`.
  */
+import { assert } from "../../model/assert.ts";
 import { metadataOfSend } from "../../model/call-metadata.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -106,6 +107,7 @@ export class BatchRun implements TurnBatch, CallUnderWay {
     const { address, calls, metadata, settled, retry, timeoutMs } = this.#batch;
     const index = this.#outcomes.push(undefined) - 1;
     const call = calls[index]!;
+    assert(index === this.#runCount, "B1: a call begins when the one before it has run");
     const name = {
       caller: metadata.caller,
       number: call.number,
@@ -134,6 +136,10 @@ export class BatchRun implements TurnBatch, CallUnderWay {
   }
 
   #settle(index: number, outcome: TurnOutcome): void {
+    assert(
+      this.#outcomes[index] === undefined,
+      "B5: a call has one outcome, and the answer waits for all",
+    );
     this.#outcomes[index] = outcome;
     this.#settledCount += 1;
     // A call that was turned away before it ran has left no record, so none may follow it.

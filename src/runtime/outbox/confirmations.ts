@@ -2,6 +2,7 @@
  * Removes answered calls from their sender's outbox. A sender has one such commit under way at a
  * time, which covers all answers so far and is retried until it is known to have succeeded.
  */
+import { assert } from "../../model/assert.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId, WriterId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -125,6 +126,7 @@ export class Confirmations {
   #commit(): void {
     const sender = this.#sender;
     if (sender.isDropped) return;
+    assert(!this.#isIdle && !this.#isWaiting, "a sender has one removal under way at a time");
     const { port, onEmpty } = this.#options;
     const over = this.#over;
     const refused = this.#refused;

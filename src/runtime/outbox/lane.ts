@@ -1,4 +1,5 @@
 /** The queue of calls from one entity to another, which decides what each attempt carries. */
+import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { sendBytes, type OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { ConfirmingSender } from "./confirmations.ts";
@@ -56,6 +57,11 @@ export class Lane<Sender extends ConfirmingSender> {
 
   /** Ends an attempt, of whose calls `endedCount` have ended and `runCount` may have run. */
   advance({ entries }: Delivery, endedCount: number, runCount: number): void {
+    assert(
+      entries[0] === this.#waiting[0],
+      "a lane has one delivery under way, of its first calls",
+    );
+    assert(endedCount <= entries.length, "B5: an answer reports a prefix of its batch");
     this.#inDoubtCount = Math.max(this.#inDoubtCount, runCount);
     this.#remove(endedCount);
     // Batches follow the pace of the target, so that few calls are carried there in vain.

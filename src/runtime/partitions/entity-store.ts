@@ -20,7 +20,6 @@ import { callKey } from "../../state/forks/logged-commit.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
 import { deltaBytesOf, transactionOf, withDelta } from "../../wire/transaction.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
-import { WholeCommit } from "../../state/staged-rows.ts";
 import { wakeCost } from "./intake.ts";
 import type { Partitions } from "./partitions.ts";
 import type { PeerBook } from "./peer-book.ts";
@@ -100,9 +99,15 @@ export class EntityStore implements Store {
   }
 
   commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void {
-    if (commit instanceof WholeCommit)
-      this.#append(address, withDelta({ ...commit, kind: "whole" }, commit.image), acks, turn);
-    else if (acks !== "durable" && this.#commitAlone(address, commit)) turn.confirmed(alone);
+    if (commit.whole !== undefined) {
+      const { entity, writer, sequence, whole } = commit;
+      this.#append(
+        address,
+        withDelta({ entity, writer, sequence, kind: "whole" }, whole),
+        acks,
+        turn,
+      );
+    } else if (acks !== "durable" && this.#commitAlone(address, commit)) turn.confirmed(alone);
     else this.#append(address, commit, acks, turn);
   }
 

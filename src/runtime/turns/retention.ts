@@ -44,8 +44,10 @@ export const endsAheadMsMax = 60 * 60 * 1_000;
  * Returns the cluster time until which a call's failure is remembered. The record only has to stop
  * attempts already in flight, so it may expire before the call's idempotency key does. Otherwise a
  * failed webhook, whose key lasts for days, would not run when its provider retries it.
+ * @param leftMs the time until the call's deadline
  */
-export function failsUntil(metadata: CallMetadata, now: number): number {
+export function failsUntil(metadata: CallMetadata, now: number, leftMs: number): number {
   const until = comesUntil(metadata);
-  return metadata.number === 0 ? Math.min(until, now + endsAheadMsMax + idempotencyKeyMs) : until;
+  const outlastsCall = metadata.number === 0 && metadata.endsAt > now + endsAheadMsMax;
+  return outlastsCall ? Math.ceil(now + Math.min(Math.max(0, leftMs), endsAheadMsMax)) : until;
 }

@@ -561,13 +561,17 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.seen ?? nothingSeen;
   }
 
-  noteSeen(seen: readonly SeenPosition[]): void {
+  /** Whether `seenByAsks` lacks positions, because there were too many. */
+  get omitsSeen(): boolean {
+    return this.#extras?.omitsSeen === true;
+  }
+
+  noteSeen(seen: readonly SeenPosition[], countMax = limits.seenPositionsMax - 3): void {
     if (seen.length === 0) return;
     const extras = this.#open();
-    extras.seen = newestPositions([...(extras.seen ?? nothingSeen), ...seen]).slice(
-      0,
-      limits.seenPositionsMax - 3,
-    );
+    const all = newestPositions([...(extras.seen ?? nothingSeen), ...seen]);
+    extras.omitsSeen ||= all.length > countMax;
+    extras.seen = all.slice(0, countMax);
   }
 
   /**
@@ -745,6 +749,7 @@ export class TurnExtras {
   askPath: AskPath | undefined = undefined;
   askCounts: AskCounts | undefined = undefined;
   changingAskCount = 0;
+  omitsSeen = false;
   /** What `ctx.fail` threw. */
   refusal: LatticeError | undefined = undefined;
   /** The errors that the system threw into the handler and that may reach the caller unchanged. */

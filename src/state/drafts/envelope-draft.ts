@@ -88,9 +88,8 @@ export class EnvelopeDraft {
       bytes: before.bytes,
     };
     const sent = { count: this.#sends + 1, bytes };
-    checkOutboxRoom(sent, waiting, deliverable ?? waiting, room, () =>
-      hasSpareRoom(outbox, request, sent, room),
-    );
+    const full = checkOutboxRoom(sent, waiting, deliverable ?? waiting, room);
+    if (full !== undefined && !hasSpareRoom(outbox, request, sent, room)) throw full;
     this.#add(sendOperation(this.#sends, request));
     this.#sends += 1;
     this.#sendBytes = bytes;

@@ -259,24 +259,22 @@ export const relayRoom: SendLoad = { count: 16 * sendsMax, bytes: 10 * 1024 * 10
  * Checks that a turn's sends fit into the outbox.
  * @param deliverable the part of `waiting` that can leave before a retry. The rest was sent by the
  *   turn's own transaction, which would send it again.
- * @param isSpared says whether a full outbox takes the latest send nonetheless (`spare-room.ts`)
- * @throws LatticeError `overloaded` if `sent` does not fit next to the waiting calls, `too_large`
- *   if it can never fit
+ * @returns the error `overloaded` if `sent` does not fit next to the waiting calls
+ * @throws LatticeError `too_large` if it can never fit
  */
 export function checkOutboxRoom(
   sent: SendLoad,
   waiting: SendLoad,
   deliverable: SendLoad,
   room = outboxRoom,
-  isSpared?: () => boolean,
-): void {
+): LatticeError | undefined {
   if (sent.count > sendsPerCommitMax || sent.bytes > outboxBytesMax) {
     const most = `${sendsPerCommitMax} calls of ${outboxBytesMax} bytes together`;
     const problem = `one turn can send ${most}: send less, or the rest in a later turn`;
     throw new DataError("too_large", "ctx.send", problem);
   }
   const isTooMany = sent.count + waiting.count > room.count;
-  if (!isTooMany && sent.bytes + waiting.bytes <= room.bytes) return;
+  if (!isTooMany && sent.bytes + waiting.bytes <= room.bytes) return undefined;
   const ownCount = sent.count + waiting.count - deliverable.count;
   if (ownCount > room.count || sent.bytes + waiting.bytes - deliverable.bytes > room.bytes) {
     const most = `${room.count} calls of ${room.bytes} bytes together`;
@@ -284,8 +282,7 @@ export function checkOutboxRoom(
     const problem = `in one transaction, a key can send ${most}: ${advice}`;
     throw new DataError("too_large", "ctx.send", problem);
   }
-  if (isSpared?.() === true) return;
   const limit = isTooMany ? `${room.count} calls` : `${room.bytes} bytes`;
   const message = `the outbox is full: it would exceed its limit of ${limit}; send less per turn, or wait until its targets can be reached`;
-  throw new LatticeError("overloaded", message, { retryAfterMs: 1_000 });
+  return new LatticeError("overloaded", message, { retryAfterMs: 1_000 });
 }

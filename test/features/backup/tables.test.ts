@@ -170,7 +170,9 @@ test("an abandoned import leaves its key readable, and frees it within seconds",
 
 test("a slow import does not overwrite what a handler has written meanwhile", async () => {
   const site = await started();
-  site.midway(async () => void (await site.lobby.say(7)));
+  site.midway(async () => {
+    await site.lobby.say(7);
+  });
   const line = lineWith({ rows: { messages: many }, changedAt: "1970-01-01T00:00:02Z" });
   assert.deepEqual([await site.write(line), await site.rows()], ["later", [[7, "said"]]]);
 });

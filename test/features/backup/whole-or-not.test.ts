@@ -45,6 +45,7 @@ for (const kind of ["import", "restore", "rewind"] as const)
       const { time, cluster } = bank;
       await bank.start(ids);
       const leader = () => cluster.running().find(({ parts }) => parts.partitions.isPrimary(0))!;
+      const isLed = () => cluster.running().some(({ parts }) => parts.partitions.isPrimary(0));
       const write = (entry: StateEntry, replaceBefore = 0) =>
         time.settled(leader().writeState(entry, { replaceBefore }));
 
@@ -86,7 +87,7 @@ for (const kind of ["import", "restore", "rewind"] as const)
         replace(driver).catch(() => undefined);
         await bank.until(`step ${step} is cut off`, () => isCut);
         bank.begin(victims, { join: ids, createWith: ids.length });
-        await bank.until("all are back", () => ids.every(bank.isReady) && leader() !== undefined);
+        await bank.until("all are back", () => ids.every(bank.isReady) && isLed());
         // After a power cut, the nodes wait 15 s before they save.
         await time.sleep(fault === "crash" ? 15_000 : 30_000);
 

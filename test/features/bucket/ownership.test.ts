@@ -190,13 +190,38 @@ test("the snapshot of a node that has since been replaced saves nothing, and say
   assert.equal(await saved(bank), 2 * money);
 });
 
-test("a folder whose disk was full does not replace what was saved meanwhile", async () => {
-  const bank = await withDisks(["a"]);
-  bank.cluster.disks.get("a")!.bytesMax = 0;
+for (const [ids, full, end] of [
+  [["a"], ["a"], "kill"],
+  [abc, abc, "kill"],
+  [abc, ["a", "b"], "stop"],
+] as const)
+  test(`${ids.join()} go on from the bucket after a ${end}, if the disks of ${full.join()} were full`, async () => {
+    const bank = await withDisks(ids);
+    const setRoom = (bytes: number) =>
+      full.map((id) => (bank.cluster.disks.get(id)!.bytesMax = bytes));
+    setRoom(0);
+    await bank.fund();
+    await bank.time.sleep(15_000);
+    await bank[end](ids);
+    setRoom(Infinity);
+    // The last node comes when the others have begun a new cluster.
+    for (const id of ids)
+      await bank.start([id], { join: ids.length > 1 ? ids : [], createWith: 1 });
+    assert.equal(await bank.total(), 2 * money);
+    await bank.fund();
+    await bank.stop(ids);
+    assert.equal(await saved(bank), 3 * money);
+  });
+
+test("after a crash, full folders do not replace the bucket, nor it a folder that may be ahead", async () => {
+  const bank = await withDisks(abc);
+  for (const id of ["a", "b"]) bank.cluster.disks.get(id)!.bytesMax = 0;
   await bank.fund();
   await bank.time.sleep(15_000);
-  bank.kill(["a"]);
-  assert.match(await bank.refusal("a"), older);
+  bank.kill(abc);
+  for (const id of ["a", "b"]) bank.cluster.disks.get(id)!.bytesMax = Infinity;
+  bank.begin(abc);
+  await assertRefused(bank, abc);
 });
 
 test("nodes that need each other meet through an empty or a used prefix", async () => {

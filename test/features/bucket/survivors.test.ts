@@ -285,3 +285,14 @@ test("a start says if it is empty, or follows a crash", async () => {
     "may be lost",
   ]);
 });
+
+test("a replacement that stops while it is stranded says that changes are not saved", async () => {
+  const bank = await funded(abc);
+  bank.kill(["b", "c"]);
+  await bank.start(["x", "y"], { join: ["a"], createWith: 1 });
+  await bank.add("a");
+  bank.kill(["a"]);
+  await bank.until("they are stranded", () => !bank.isReady("x"));
+  await bank.stop(["x"]);
+  assert.match(bank.node("x").failure?.message ?? "", /changes since .* could not be saved/);
+});

@@ -104,10 +104,14 @@ test("a refusal of ctx.transact names its call once", async () => {
 test("a full outbox can be caught before a change, and has the call retried after one", async () => {
   await using bank = await open();
   await bank.ann.fillOutbox();
-  assert.equal(await bank.ann.payBySend({ to: "{s}bob", debitsFirst: false }), false);
-  assert.equal(await bank.ann.payBySend({ to: "{s}bob", debitsFirst: true }), true);
+  assert.equal(await bank.ann.payBySend({ to: "slow", debitsFirst: false }), false);
+  assert.equal(await bank.ann.payBySend({ to: "slow", debitsFirst: true }), true);
   await bank.settled();
-  assert.deepEqual([await bank.balances(), await bank.ann.dropped()], [[-4, 4], 1]);
+  const slow = bank.client.get("wallet", "slow");
+  assert.deepEqual(
+    [await bank.ann.balance(), await slow.balance(), await bank.ann.dropped()],
+    [-4, 4, 1],
+  );
 });
 
 test("of two handlers that call each other, the aborted one is retried although it catches", async () => {

@@ -142,7 +142,7 @@ for (const nodeCount of [1, 3]) {
 slowTest(
   "pages may read more keys than a transaction can lock, and leave room for its calls",
   async () => {
-    const { get, run, atDesk } = await openSeats(1);
+    const { get, run, atDesk, logs } = await openSeats(1);
     const keys = Array.from({ length: limits.calledKeysMax + 500 }, (_, at) => `k${at}`);
     for (let at = 0; at < keys.length; at += 500)
       await run(Promise.all(keys.slice(at, at + 500).map((key) => get(key).add(1))));
@@ -157,6 +157,7 @@ slowTest(
       }),
     );
     assert.equal(await run(get("a-sum").price()), keys.length);
+    assert.equal(logs.filter((line) => line.includes("read without a lock")).length, 1);
   },
 );
 

@@ -134,6 +134,8 @@ test("nodes whose disks are gone for good are forgotten, and the rest goes on", 
   const { cluster, client } = await start(3);
   const { time } = cluster;
   await time.settled(client.get("account", "alice").deposit(5));
+  // The answer has waited for two disks, which need not include this one.
+  await time.sleep(1_000);
   for (const id of nodes) cluster.powerOff(id);
   cluster.start("a", { join: [] });
   await time.sleep(2_000);

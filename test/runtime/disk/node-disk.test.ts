@@ -49,7 +49,8 @@ async function damaged(members: readonly MemberIdentity[] = []) {
 test("a damaged disk speaks for nobody, and is still that of its node", async () => {
   for (const options of [{}, { coldKeys: true }]) {
     const { owner, open } = await damaged([peer]);
-    assert.deepEqual((await open(options)).owner, { ...owner, lives: [], hasAllInMemory: true });
+    const { cleanedAt: _, ...read } = (await open(options)).owner!;
+    assert.deepEqual(read, { ...owner, lives: [], hasAllInMemory: true });
   }
 });
 

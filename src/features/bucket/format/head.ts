@@ -46,6 +46,8 @@ export interface Head {
   readonly keepMs?: number | undefined;
   /** The cluster that owns the prefix, which clusters before format 11 did not write. Read it with `ownerOf`. */
   readonly owner?: Owner | undefined;
+  /** The id of an earlier cluster whose failed data folders this one has started without. */
+  readonly outlived?: string | undefined;
   /** The process that asks the cluster to hand the prefix over, or for which it has closed the head. */
   readonly successor?: ProcessId | undefined;
   /** In a folder below `aside/`: the key of the prefix's instant that a start may replace with this state. */

@@ -147,6 +147,6 @@ export class Ownership {
     if (await disk.ownerSynced(() => platform.clock.now() < until)) return stamp;
     // The folder lacks the stamp, so listing it in the head marks the folder as older than the bucket.
     // That is right only if the disk has failed, and so lacks the new instant's changes too.
-    return isInstant && disk.failure !== undefined ? stamp : null;
+    return isInstant && disk.failure !== undefined ? { ...stamp, isUnwritten: true } : null;
   }
 }

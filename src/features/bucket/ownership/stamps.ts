@@ -6,6 +6,7 @@
 import { LatticeError } from "../../../model/error.ts";
 import type { BootId } from "../../../model/ids.ts";
 import type { Stamp } from "../../../runtime/keeper.ts";
+import { ownerOf, type Head } from "../format/head.ts";
 
 /** What earlier processes have left in a data folder. */
 export interface FolderPast {
@@ -24,6 +25,16 @@ export function ageOf({ stamps, previousBoot }: FolderPast, listed: Stamp): Fold
     return "unknown";
   const hasIt = stamps.some(({ boot, count }) => boot === listed.boot && count >= listed.count);
   return hasIt ? "current" : "older";
+}
+
+/**
+ * Whether the data folders of a head's cluster hold nothing that the bucket lacks, because their disks
+ * had failed. A working disk may have later calls, unless the cluster has stopped in order.
+ */
+export function hasOutlivedFolders(head: Head): boolean {
+  const stamps = ownerOf(head)?.stamps ?? [];
+  const failedCount = stamps.filter(({ isUnwritten }) => isUnwritten).length;
+  return 2 * failedCount > stamps.length && (head.isClosed || failedCount === stamps.length);
 }
 
 /** The bucket has gone on without this cluster's data folders. */

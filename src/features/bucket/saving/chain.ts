@@ -1,4 +1,5 @@
 /** Adds instants to a prefix, each on top of the one that the head names. */
+import { assert } from "../../../model/assert.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { PartitionId } from "../../../model/ids.ts";
 import { areAllLeaving } from "../../../runtime/cluster/living.ts";
@@ -156,6 +157,10 @@ export class Chain {
         throw new LatticeError("unavailable", "the head has vanished during the save");
       if (instant !== parentKey)
         throw new LatticeError("unavailable", "another node has saved an instant meanwhile");
+      assert(
+        newest.key === parentKey || newest.instant.parent === parentKey,
+        "the head names only an instant that follows the one before",
+      );
       this.#hasTriedToClose ||= isLast;
       return { format: newest.instant.format, instant: newest.key, oldestAt, isClosed: isLast };
     });

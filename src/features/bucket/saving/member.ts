@@ -295,7 +295,8 @@ export class Member {
       return this.#uploadCount > 0 || clock.now() < latest;
     });
     warning.cancel();
-    if (!isLast) return "stay";
+    // The nodes that stay cannot save either.
+    if (!isLast) return this.isStranded ? this.#outcome() : "stay";
     this.#answers.end(this.#news.end);
     return this.#outcome();
   }

@@ -1,4 +1,5 @@
 /** Decides what the next instant saves, and builds it from what the nodes have uploaded. It is pure. */
+import { assert } from "../../../model/assert.ts";
 import type { PartitionId } from "../../../model/ids.ts";
 import { sameTerm } from "../../../model/term.ts";
 import type { StreamPosition } from "../../../wire/replication-messages.ts";
@@ -116,7 +117,7 @@ export type Parent = StoredInstant;
 /** @param uploads must cover every partition */
 export function instantAfter(
   parent: Parent | undefined,
-  { number, isCheckpoint }: Plan,
+  { number, isCheckpoint, since }: Plan,
   {
     generation,
     stages,
@@ -125,15 +126,21 @@ export function instantAfter(
   uploads: readonly Uploaded[],
 ): Instant {
   const before = parent?.instant;
-  const partitions = uploads
-    .flatMap((uploaded) => uploaded.partitions)
-    .sort((a, b) => a.partition - b.partition)
-    .map((part) => {
-      const old = before?.partitions[part.partition];
-      return !isCheckpoint && isAsBefore(old!, part)
-        ? old!
-        : partitionAfter(old, part, number, isCheckpoint);
-    });
+  const parts = uploads.flatMap((one) => one.partitions).sort((a, b) => a.partition - b.partition);
+  const partitions = parts.map((part) => {
+    const old = before?.partitions[part.partition];
+    return !isCheckpoint && isAsBefore(old!, part)
+      ? old!
+      : partitionAfter(old, part, number, isCheckpoint);
+  });
+  assert(
+    parts.length === since.length && parts.every(({ partition }, index) => partition === index),
+    "an instant has every partition once",
+  );
+  assert(
+    uploads.every(({ objects }) => objects.every((object) => object.number === number)),
+    "an instant adds only objects of its own number, by which sweeps judge them",
+  );
   const kept = (before?.objects ?? []).filter(
     (object) =>
       !(isCheckpoint && object.kind === "changes") &&

@@ -1,4 +1,5 @@
 /** Uploads what has changed in the partitions that this node holds of a cut. Calls go on meanwhile. */
+import { assert } from "../../../model/assert.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { EntityName, PartitionId } from "../../../model/ids.ts";
 import { letOthersRun, withPauses } from "../../../platform/pause.ts";
@@ -69,6 +70,7 @@ export class Uploader {
     );
     const names = changes ? changes.names : frozen.uncommitted?.changed;
     const isWhole = names === undefined;
+    assert(isWhole || this.#order.since[partition] !== null, "changes need a base to build on");
     const kind = isWhole ? "base" : isCheckpoint ? "checkpoint" : "changes";
     const written = await this.#write(kind, partition, names ?? frozen.copy.names(), changes);
     // Reaping a deleted key writes no record, but outdates the one that still holds its name.

@@ -8,7 +8,7 @@ import { ownerOf, type Head } from "../format/head.ts";
 import type { Instant } from "../format/instant.ts";
 import type { Buckets, OwnBucket } from "../open-buckets.ts";
 import { patiently } from "./patiently.ts";
-import { ageOf, Superseded } from "../ownership/stamps.ts";
+import { ageOf, hasOutlivedFolders, Superseded } from "../ownership/stamps.ts";
 import { Timeline } from "../past/timeline.ts";
 
 /** How long a node that can start without its bucket waits for an answer. */
@@ -64,6 +64,7 @@ async function countOf(
   await checkIsCopy(buckets, start, platform);
   if (own !== undefined && head !== undefined) {
     checkHead(buckets, head, start.partitionCount);
+    if (own.force !== true && isOutlived(head, start)) throw new Outlived(own.archive.url);
     if (start.genesis !== undefined && start.genesis !== head.genesis) {
       throw new LatticeError(
         "failed_precondition",
@@ -80,6 +81,23 @@ async function countOf(
   const { length } = (await instantToCopy(source, platform)).partitions;
   checkCount(source.archive.url, length, start.partitionCount);
   return length;
+}
+
+/** The node's data folder has failed while the bucket went on, so the node must start without its log. */
+export class Outlived extends LatticeError {
+  constructor(url: string) {
+    super("failed_precondition", `${url} has the changes that the data folders could not take`);
+  }
+}
+
+function isOutlived(head: Head, { genesis, folder }: NodeStart): boolean {
+  if (genesis === undefined || folder === undefined) return false;
+  if (genesis !== head.genesis) return genesis === head.outlived;
+  const listed = ownerOf(head)?.stamps.find(({ node }) => node === folder.node);
+  if (listed === undefined || !hasOutlivedFolders(head)) return false;
+  // A folder that has been written or used since may be ahead of the bucket again.
+  const past = { stamps: folder.stamps ?? [], previousBoot: folder.lives.at(-1) };
+  return head.isClosed ? past.previousBoot! <= listed.boot : ageOf(past, listed) === "older";
 }
 
 /** Refuses the older folder of a lone node. Several nodes compare theirs later (`ownership.ts`). */

@@ -12,6 +12,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import { refusal } from "../../../runtime/links/handshake.ts";
 import type { RefusedMessage } from "../../../wire/messages.ts";
 import { isTransient, type Archive } from "../archive.ts";
+import { hasOutlivedFolders } from "../ownership/stamps.ts";
 import { checkCode, checkSavedCode } from "./check-code.ts";
 import { findSequel, markLoaded } from "../aside/aside-list.ts";
 import { announceStart } from "./announce-start.ts";
@@ -209,7 +210,7 @@ export class Founder {
       // A cluster that has handed over has nothing newer in its data folders.
       if (head.isClosed && head.successor !== undefined) return undefined;
     }
-    if (head.hasDisks && !isLoadForced) {
+    if (head.hasDisks && !isLoadForced && !hasOutlivedFolders(head)) {
       return (
         `${waiting}, whose data folders may be newer than the bucket. If they are lost, add ` +
         `--from ${own!.archive.url}`
@@ -275,6 +276,7 @@ export class Founder {
       isStopping: undefined,
       owner: this.#ownerAfter(old, genesis),
       successor: undefined,
+      outlived: old && hasOutlivedFolders(old) ? old.genesis : old?.outlived,
     };
     return this.#patiently(() =>
       heads.change((found) => (found?.serial === old?.serial ? head : undefined)),

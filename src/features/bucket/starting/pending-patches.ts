@@ -2,6 +2,7 @@
  * Collects the patches that a load meets, to apply many at once. A patched key is installed whole,
  * and also written to the data folder, which would be too slow for every single patch.
  */
+import { assert } from "../../../model/assert.ts";
 import type { EntityName } from "../../../model/ids.ts";
 import type { Filling } from "../../../runtime/keeper.ts";
 import type { SavedRecord } from "../format/data-object.ts";
@@ -39,7 +40,9 @@ export class PendingPatches {
   async install(filling: Filling, pause: () => Promise<void>): Promise<void> {
     for (const [name, changes] of this.#changes) {
       const { partition } = changes[0]!;
-      let entity = filling.replicas[partition]!.glance(name)!.clone();
+      const image = filling.replicas[partition]!.glance(name);
+      assert(image !== undefined, "a patch follows an image of its key");
+      let entity = image.clone();
       for (const change of changes) {
         if ("patch" in change) entity = applyPatch(entity, change.patch);
         else entity.apply(change.commit);

@@ -4,6 +4,7 @@
  * list, and that is no newer than it, is needed by no later instant, whoever writes that. Likewise, a
  * later instant has no older basis than it and its own bases.
  */
+import { assert } from "../../../model/assert.ts";
 import type { Archive } from "../archive.ts";
 import { withBases, type StoredInstant } from "../format/instant-delta.ts";
 import { dataFolder, dataNumberOf, instantNameOf } from "../format/instant.ts";
@@ -35,6 +36,10 @@ export async function oldestToKeep(
 export async function sweepBefore(archive: Archive, kept: StoredInstant): Promise<void> {
   const oldest = kept.instant;
   const needed = new Set([...withBases(kept), ...oldest.objects].map(({ key }) => key));
+  assert(
+    oldest.objects.every(({ number }) => number <= oldest.number),
+    "an instant lists no later object, so newer data belongs to later instants",
+  );
   const remove = async (keys: readonly string[]): Promise<void> => {
     for (let at = 0; at < keys.length; at += deletesAtOnce)
       await Promise.all(keys.slice(at, at + deletesAtOnce).map((key) => archive.delete(key)));

@@ -1,0 +1,115 @@
+/** Sends, claims and transactions between a lost partition and one that has survived. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { committedEntity } from "../../../scripts/simulation/judges/committed-entity.ts";
+import { claimIdOf } from "../../../src/features/unique/claims.ts";
+import { Entity } from "../../../src/state/entity.ts";
+import { intentOf } from "../../../src/state/envelope/ledger.ts";
+import { setUp, victims, type wallet } from "./site.ts";
+
+for (const [afterMs, wasDelivered] of [
+  [0, false],
+  [0, true],
+  [300_000, true],
+] as const)
+  test(`a saved send that ${wasDelivered ? "has" : "has not"} arrived runs once, ${afterMs} ms later`, async () => {
+    const bank = await setUp();
+    const { time } = bank;
+    const targets = [bank.keysOf("inbox", false)[0]!, bank.keysOf("inbox", true)[0]!];
+    const sender = bank.keysOf("user", true)[0]!;
+    bank.gate.isOpen = false;
+    for (const target of targets) await time.settled(bank.user(sender).mail(target));
+    await time.sleep(15_000);
+    bank.bucket.isDown = true;
+    bank.gate.isOpen = wasDelivered;
+    await time.sleep(3_000);
+    for (const end = time.now + afterMs; time.now < end;) {
+      await time.settled(bank.inbox(targets[0]!).touch());
+      await time.sleep(20_000);
+    }
+    bank.kill(victims);
+    bank.bucket.isDown = false;
+    const { doubtfulSendCount } = await bank.forget();
+    bank.gate.isOpen = true;
+    await time.sleep(60_000);
+    const counts = targets.map((target) => bank.inbox(target).count());
+    assert.deepEqual(await time.settled(Promise.all(counts)), [1, 1]);
+    const failed = bank.cluster.running().flatMap((node) => node.failedSends({}));
+    assert.deepEqual([doubtfulSendCount, failed.length], afterMs > 0 ? [1, 1] : [0, 0]);
+    bank.assertNoDefects();
+  });
+
+for (const hasBucket of [true, false])
+  test(`a value stays taken although its claim key was lost, ${hasBucket ? "with" : "without"} a bucket`, async () => {
+    const bank = await setUp({ hasBucket });
+    const values = Array.from({ length: 100 }, (_, at) => `v${at}`);
+    const value = values.find((one) =>
+      bank.isLost("latticework.claim", claimIdOf("user", "name", one)),
+    )!;
+    const [holder, rival] = bank.keysOf("user", false);
+    bank.bucket.isDown = true;
+    await bank.time.settled(bank.user(holder!).name(value));
+    bank.kill(victims);
+    bank.bucket.isDown = false;
+    await bank.forget();
+    await bank.recover(true);
+    await assert.rejects(bank.time.settled(bank.user(rival!).name(value)), {
+      code: "already_exists",
+    });
+    await bank.time.settled(bank.user(holder!).name(null));
+    await bank.time.settled(bank.user(rival!).name(value));
+    bank.assertNoDefects();
+  });
+
+test("a loaded key holds the value that it had freed, unless another has taken it", async () => {
+  const bank = await setUp();
+  const { time } = bank;
+  const values = Array.from({ length: 20 }, (_, at) => `v${at}`);
+  const holders = bank.keysOf("user", true);
+  const rivals = bank.keysOf("user", false);
+  const all = (change: (value: string, at: number) => Promise<unknown>) =>
+    time.settled(Promise.allSettled(values.map(change)));
+  await all((value, at) => bank.user(holders[at]!).name(value));
+  await time.sleep(25_000);
+  bank.bucket.isDown = true;
+  await all((_, at) => bank.user(holders[at]!).name(null));
+  await all(async (value, at) => at % 2 === 0 && bank.user(rivals[at]!).name(value));
+  await time.sleep(10_000);
+  bank.kill(victims);
+  bank.bucket.isDown = false;
+  const { duplicates } = await bank.forget();
+  const expected = values.flatMap((_, at) =>
+    at % 2 === 0 ? `user/${holders[at]} has the same name as user/${rivals[at]}` : [],
+  );
+  assert.deepEqual(duplicates.toSorted(), expected.toSorted());
+  const ends = await all((value, at) => bank.user(rivals[50 + at]!).name(value));
+  assert.ok(ends.every(({ status }) => status === "rejected"));
+  bank.assertNoDefects();
+});
+
+test("no key stays locked by a transaction whose other half was lost", async () => {
+  const bank = await setUp();
+  const { time } = bank;
+  const [lost, kept] = [
+    bank.keysOf("wallet", true).slice(0, 8),
+    bank.keysOf("wallet", false).slice(0, 8),
+  ];
+  const handle = (key: string) => bank.node("a").get<typeof wallet>("wallet", key);
+  let isPaying = true;
+  const pay = async (from: string, to: string): Promise<void> => {
+    while (isPaying) await handle(from).pay(to);
+  };
+  for (const [at, key] of lost.entries())
+    (at % 2 ? pay(key, kept[at]!) : pay(kept[at]!, key)).catch(() => undefined);
+  const hasIntent = (key: string) =>
+    intentOf(committedEntity(bank.cluster.running(), `wallet/${key}`) ?? Entity.create(""));
+  const isLocked = () => kept.some((key, at) => at % 2 === 1 && hasIntent(key));
+  await time.run({ untilAt: time.now + 1_000, condition: isLocked });
+  assert.ok(isLocked());
+  bank.kill(victims);
+  isPaying = false;
+  await bank.forget();
+  await time.settled(Promise.all([...lost, ...kept].map((key) => handle(key).add(1))));
+  await bank.rest();
+  bank.assertNoDefects();
+});
