@@ -7,7 +7,9 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import type { KnownToken } from "latticework/node";
+import type { KnownToken, NodeStatus } from "latticework/node";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import { functionsFile } from "../../src/cli/init/template.ts";
 import { requires } from "../support/requires.ts";
@@ -85,6 +87,43 @@ test("a node that its cluster has forgotten ends with an error", async () => {
   assert.match(stderr, /✖ failed_precondition/);
   first.signal("SIGKILL");
   await first.ended;
+});
+
+test("forget --start-empty gives up the partitions that only the lost node had", async () => {
+  const flags = ["start", await moduleWith("lost.mjs", ""), "--port", "0", "--replicas", "1"];
+  const first = new CliProcess([...flags, "--partitions", "16"]);
+  const [, address = ""] = await first.said(/(ws:\S+) {2}cluster/);
+  const second = new CliProcess([...flags, "--partitions", "16", "--id", "b", "--join", address]);
+  const cli = (...words: string[]) => runCli([...words, "--node", address]);
+  await second.said(/cluster "default"/);
+  await until("the partitions have moved", patienceMs, async () => {
+    const response = await fetch(`${address.replace("ws", "http")}/admin/status`);
+    return ((await response.json()) as NodeStatus).primaries.length < 16;
+  });
+  await until("they are b's alone", patienceMs, async () => (await cli("status")).how === 0);
+  second.signal("SIGKILL");
+  await first.said(/members: dead/);
+  const waiting = await cli("forget", "b", "--yes");
+  const { stdout: status } = await cli("status");
+  const ends = [
+    waiting,
+    await cli("forget", "--yes"),
+    await cli("forget", "--start-empty", "--yes"),
+  ];
+  const again = await cli("forget", "--yes");
+  first.signal("SIGKILL");
+  await first.ended;
+  assert.deepEqual(
+    ends.map(({ how }) => how),
+    [0, 1, 0],
+  );
+  assert.match(
+    waiting.stdout,
+    /continues without b\nNo running node has a copy of \d+ partitions?/,
+  );
+  assert.match(status, /latticework forget --start-empty/);
+  assert.match(ends[2]!.stdout, /had lost all owners. The keys there are lost/);
+  assert.equal(again.stdout, "every partition has an owner\n");
 });
 
 test("forget warns before it may leave a transaction half done", async () => {

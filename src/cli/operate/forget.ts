@@ -14,7 +14,7 @@ import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
-  const startsEmpty = invocation.options["start-empty"] === true;
+  const startsEmpty = invocation.options["startEmpty"] === true;
   const { mayLoseDecisions, unheard } = await operator.status();
   const id = await idOf(operator, invocation.words[0], unheard);
   if (mayLoseDecisions) terminal.caveat({ warning: lostDecisionsWarning }, lostDecisionsWarning);

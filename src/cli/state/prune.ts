@@ -36,7 +36,7 @@ export async function prune(
   const names = await keysLacking(path, cluster, terminal);
   if (dryRun === true || names.length === 0) return { deleted: names.length, notDeleted: 0 };
   const examples = printable(names.slice(0, examplesMax).join(", "));
-  const question = `This deletes ${keysOf(names.length)} that ${path} lacks for good, such as ${examples}.`;
+  const question = `This deletes ${keysOf(names.length)} for good, such as ${examples}: all that ${path} lacks, even if they were created after it.`;
   if (yes !== true && !(await terminal.confirm(question)))
     throw new UsageError(`${question} To confirm, add --yes`);
   let notDeleted = 0;

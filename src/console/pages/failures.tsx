@@ -26,7 +26,7 @@ import { commandOf, filteredPath } from "../work-filter.ts";
 
 const pageLength = 25;
 const notKept =
-  "Not kept: calls of clients, repeating timers, onExpire, timers that call ctx.fail, and messages that a source skips.";
+  "Not kept: calls of clients, repeating timers, timers that call ctx.fail, and messages that a source skips.";
 
 export function FailuresPage({ choices, functions, visitor }: PageProps) {
   const { function: name = "", after = "" } = choices;

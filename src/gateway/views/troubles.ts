@@ -43,9 +43,11 @@ function ownerlessOf(health: Survey<"health">): readonly Remark[] {
   const count = (reports[0]?.status.partitionCount ?? 0) - held.size;
   // A cluster that is still being created holds nothing.
   if (count === 0 || held.size === 0 || reports.some((one) => one.held === undefined)) return [];
+  const hasBucket = reports.some(({ status }) => status.bucket !== undefined);
   const what = `no running node has a copy of ${partitionsText(count)}`;
-  const advice = "restart a former owner with its data folder or, to go on without it, run";
-  return [{ what, advice, command: ["forget"] }];
+  const otherwise = hasBucket ? "load them from the bucket" : "give their keys up";
+  const advice = `restart a former owner with its data folder or, to ${otherwise}, run`;
+  return [{ what, advice, command: ["forget", ...(hasBucket ? [] : ["--start-empty"])] }];
 }
 
 function codeTroublesOf(health: Survey<"health">): readonly Remark[] {

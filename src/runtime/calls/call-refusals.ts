@@ -60,7 +60,7 @@ export function noCopy(call: Named, self: NodeId, holders: readonly NodeId[]): L
   return new LatticeError(
     "unavailable",
     `${nameOf(call)}: no reachable node has a copy of this key, which was on ${nodes}: restart that ` +
-      "node with its data folder, or, if its data is lost, start a new cluster and restore a backup; " +
+      "node with its data folder, or, if its data is lost, run latticework forget; " +
       "nothing took effect",
     { node: self, data: { waitingFor: [...holders] } },
   );
