@@ -316,7 +316,7 @@ exports.featureUses = {
   deploy: ["migration", "search"],
   documents: ["migration"],
   events: ["migration"],
-  expiry: ["timers"],
+  expiry: ["timers", "migration"],
   "failed-sends": ["events"],
   jobs: ["migration"],
   "lost-partitions": ["backup", "bucket", "unique"],

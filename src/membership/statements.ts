@@ -95,7 +95,10 @@ export class Statements {
   declareGone(member: MemberUpdate, now: number): void {
     const from = this.#parts.table.self.id;
     const incarnation = { refutations: refutationsMax, status: "gone" } as const;
-    this.#merge({ ...member, ...incarnation, from }, now);
+    const statement = { ...member, ...incarnation, from };
+    this.#merge(statement, now);
+    // If this is a repetition, it is meant for the nodes that have started since.
+    this.#parts.gossip.add(statement);
   }
 
   /**

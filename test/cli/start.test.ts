@@ -104,7 +104,7 @@ test("forget --start-empty gives up the partitions that only the lost node had",
   second.signal("SIGKILL");
   await first.said(/members: dead/);
   const waiting = await cli("forget", "b", "--yes");
-  const { stdout: status } = await cli("status");
+  const { stderr: status } = await cli("status");
   const ends = [
     waiting,
     await cli("forget", "--yes"),

@@ -161,9 +161,12 @@ export class LossRun {
     for (const untilAt = time.now + limitMs; time.now < untilAt;) {
       const node = this.#any;
       const { lostCount, awaited, problem } = await time.settled(refounderOf(node).recover(true));
-      if (lostCount === 0 && problem === undefined) return true;
+      // A node that has restarted no longer knows which nodes were forgotten.
+      const missed = this.#cluster.running().flatMap((one) => one.status().awaited);
+      const isDone = lostCount === 0 && problem === undefined;
+      if (isDone && missed.length === 0) return true;
       this.#setting.note(`${lostCount} are lost: ${problem ?? awaited.join()}`);
-      for (const id of awaited) {
+      for (const id of [...awaited, ...missed.map((one) => one.node)]) {
         const asked = this.#cluster.running().find((one) => knowsAsMissing(one, id));
         if (this.#cluster.life(id).state !== "up") asked?.forget(id);
       }

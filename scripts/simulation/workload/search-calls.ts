@@ -83,7 +83,7 @@ export class SearchCalls {
 
   /** Whether this entity may have been removed in the end. */
   static mayGo(name: string): boolean {
-    return name.startsWith("stock/") || name.startsWith(codeFunction);
+    return ["stock/", "delivery/", codeFunction].some((start) => name.startsWith(start));
   }
 
   start(): void {
@@ -263,13 +263,17 @@ export class SearchCalls {
     });
   }
 
-  /** The state of each key on all nodes that take themselves for its primary. Without one, any copy may win. */
+  /** The state of each key on its primary. Without one, any copy may win. */
   #states(): States {
     const { faults, observer } = this.#setting;
     const all = faults.ledger.living().map(({ node }) => node!.parts);
     return stockKeys.map((key, place) => {
       const name = `stock/${key}`;
-      const leaders = all.filter(({ partitions }) =>
+      const termOf = ({ partitions }: (typeof all)[number]): number =>
+        partitions.replica(partitions.partitionOf(name))?.standing.synced?.number ?? 0;
+      // A node that is paused or cut off may not know yet that it has been replaced.
+      const newest = all.filter((one) => all.every((other) => termOf(other) <= termOf(one)));
+      const leaders = newest.filter(({ partitions }) =>
         partitions.isPrimary(partitions.partitionOf(name)),
       );
       const lots = (leaders.length > 0 ? leaders : all).flatMap(({ partitions, expiryNow }) => {

@@ -50,9 +50,7 @@ function outcomeOf(id: string | undefined, recovery: Recovery | undefined) {
 
 function questionOf(id: string | undefined, startsEmpty: boolean): string {
   const ofNode = `Data that only ${id} held will be lost, and the node can only rejoin after a restart.`;
-  const fate = startsEmpty
-    ? "be loaded from the bucket, or else begin empty"
-    : "be loaded from the bucket";
+  const fate = `be loaded from the bucket, ${startsEmpty ? "or else begin empty" : "if there is one"}`;
   const ofPartitions = `Partitions that have lost all their owners will ${fate}.`;
   if (id === undefined) return ofPartitions;
   return startsEmpty ? `${ofNode} ${ofPartitions}` : ofNode;

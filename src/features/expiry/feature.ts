@@ -2,13 +2,14 @@
 import type { Feature } from "../../runtime/feature.ts";
 import { timersFeature } from "../timers/feature.ts";
 import { ExpirySweep } from "./expiry-sweep.ts";
-import { failedExpiry } from "./failed-expiry.ts";
+import { failedExpiry, keptExpiry } from "./failed-expiry.ts";
 import { expiryInTurns, timerCountOf, timersOf } from "./expiry-turns.ts";
 
 export const expiryFeature: Feature = (runtime) => {
   runtime.use(timersFeature).driver.addRule({
     timersOf: (entity, timers) => timersOf(entity, timers, runtime),
     countOf: (name, summary, count) => timerCountOf(name, summary, count, runtime),
+    keptCall: (timer, entity) => keptExpiry(timer, entity, runtime),
   });
   const sweep = new ExpirySweep(runtime);
   return {

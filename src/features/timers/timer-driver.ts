@@ -7,8 +7,6 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
-import { encodeValue } from "../../codec/value-bytes.ts";
-import { expireAgainOperation, expireOperation } from "../../definition/expiry.ts";
 import { majority } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
@@ -41,6 +39,11 @@ export interface TimerRule {
   timersOf(entity: Entity, timers: readonly EntityTimer[]): readonly EntityTimer[];
   /** The number of those timers in a packed entity. It must not depend on the time. */
   countOf(name: EntityName, summary: EntitySummary, storedCount: number): number;
+  /** The call to keep if one of the timers that this rule has added fails. */
+  keptCall?(
+    timer: EntityTimer,
+    entity: Entity,
+  ): Pick<EntityTimer, "operation" | "input"> | undefined;
 }
 
 export class TimerDriver {
@@ -216,13 +219,9 @@ export class TimerDriver {
     const { clusterNow, registry } = this.#runtime;
     if (!draft.take(timer, clusterNow())) return;
     if (accident === undefined) return;
-    if (timer.operation === expireOperation) {
-      const input = encodeValue(timer.at).slice();
-      return parkCall(
-        draft,
-        { functionName, key, operation: expireAgainOperation, input },
-        accident,
-      );
+    for (const rule of this.#rules) {
+      const kept = rule.keptCall?.(timer, draft.entity);
+      if (kept !== undefined) return parkCall(draft, { functionName, key, ...kept }, accident);
     }
     if (timer.every !== undefined || isInternalName(timer.operation)) return;
     const { operation, input, principal } = timer;

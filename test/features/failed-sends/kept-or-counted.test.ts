@@ -22,12 +22,13 @@ async function open() {
   });
   const check = (): void => assert.ok(!code.isBroken, "a bug");
   const hold = defineFunction({
-    state: { seats: crdt.counter() },
+    state: { seats: crdt.counter(), notes: crdt.table<string>() },
     handlers: {
       take(ctx, seats: number) {
         ctx.state.seats.add(seats);
+        ctx.state.notes.set([seats], "taken");
         ctx.send(show, "tonight").add(seats);
-        ctx.expireIn(5_000);
+        ctx.expireIn(seats * 2_500);
       },
       enter: (ctx): void => void ctx.whileConnected("leave"),
       leave(ctx) {
@@ -42,6 +43,9 @@ async function open() {
     onExpire(ctx) {
       check();
       ctx.send(show, "tonight").add(-ctx.state.seats.value);
+      assert.equal(ctx.state.notes.get([ctx.state.seats.value]), "taken");
+      ctx.state.seats.add(1_000);
+      ctx.delete();
     },
   });
   const cluster = new VirtualCluster();
@@ -89,7 +93,7 @@ test("a failed onExpire keeps its state until a retry has run on it, once", asyn
   assert.equal(await taken(), 0);
 });
 
-test("a retry of onExpire does not run on a later state of its key", async () => {
+test("a retry of onExpire runs on the expired state, and leaves a later one alone", async () => {
   await using stage = await open();
   const { cluster, hold, list, taken } = stage;
   await cluster.settled(hold("ann").take(2));
@@ -97,8 +101,10 @@ test("a retry of onExpire does not run on a later state of its key", async () =>
   stage.code.isBroken = false;
   await cluster.settled(hold("ann").take(30));
   await stage.resolveAll("redeliver");
-  assert.equal(await taken(), 32);
-  assert.match((await list()).items[0]!.message!, /written or deleted since it expired/);
+  assert.deepEqual([await taken(), (await list()).count], [30, 0]);
+  assert.equal(await cluster.settled(hold("ann").seats()), 30);
+  await cluster.sleep(80_000);
+  assert.equal(await taken(), 0);
 });
 
 test("a failed whileConnected can be retried", async () => {
