@@ -48,9 +48,9 @@ export interface Edit<S> {
  */
 export type OnEdit<S> = (change: Edit<S>, caller: Caller) => unknown;
 
-/** The validated `documents` and `onEdit` options of a definition. */
 export const compactAfterMsDefault = 300_000;
 
+/** The validated `documents` and `onEdit` options of a definition. */
 export interface DocumentSettings {
   readonly read: DocumentRule<Shape>;
   readonly write: DocumentRule<Shape>;

@@ -12,8 +12,8 @@ import { timerDelayMsMax } from "./timers.ts";
  */
 export const expireOperation = "(onExpire)";
 /**
- * The call that is kept for a failed `onExpire`. It has a name of its own, because
- * versions before 0.7.0 would run `expireOperation` on any state.
+ * The call that is kept for a failed `onExpire`. It has a name of its own, because versions before
+ * 0.7.0 would run `expireOperation` on any state.
  */
 export const expireAgainOperation = "(onExpire-again)";
 

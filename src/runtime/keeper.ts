@@ -22,8 +22,8 @@ export interface Keeper {
   /** Whether no node that this one reaches owns a partition, so that all calls fail. */
   isStranded(): boolean;
   /**
-   * Called when a leaving node has finished its work, and no other node stays or it is stranded. Resolves to "stay" if
-   * one has joined meanwhile, and to an error if state is lost. It never rejects.
+   * Called when a leaving node has finished its work, and no other node stays or it is stranded.
+   * Resolves to "stay" if one has joined meanwhile, and to an error if state is lost. It never rejects.
    * @param until when the node should have left, on the monotonic clock
    */
   close(until: number): Promise<"closed" | "stay" | LatticeError>;

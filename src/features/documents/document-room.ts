@@ -90,10 +90,6 @@ export class DocumentRoom {
     this.#show = show;
   }
 
-  /**
-   * Adds an editor, and returns the content that it lacks.
-   * @throws LatticeError `permission_denied`, `invalid_argument`, or the rejection `stale`
-   */
   /** Whether a `y-websocket` client that may write is here, or its visit has yet to be stored. */
   get isVisited(): boolean {
     return (
@@ -101,6 +97,10 @@ export class DocumentRoom {
     );
   }
 
+  /**
+   * Adds an editor, and returns the content that it lacks.
+   * @throws LatticeError `permission_denied`, `invalid_argument`, or the rejection `stale`
+   */
   join(editor: Editor, request: RequestOf<"join">): Joined {
     const { document: known, vector, writes, isPlain } = request;
     const yjs = requireYjs();

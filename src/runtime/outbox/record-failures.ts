@@ -1,8 +1,9 @@
 /**
  * Stores sends that failed permanently. A refusal with `ctx.fail` is an answer, and only the latest
- * are kept; the others are counted, but need no operator. Any other failure is an accident, which tends to hit every call until the code is fixed,
- * so those sends are parked in a much larger store. A send that was parked once is parked again
- * even if it is refused, so that redelivering a backlog cannot destroy it.
+ * are kept; the others are counted, but need no operator. Any other failure is an accident, which
+ * tends to hit every call until the code is fixed, so those sends are parked in a much larger store.
+ * A send that was parked once is parked again even if it is refused, so that redelivering a backlog
+ * cannot destroy it.
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { Draft } from "../../state/draft.ts";
