@@ -107,6 +107,25 @@ test("a retry of onExpire runs on the expired state, and leaves a later one alon
   assert.equal(await taken(), 0);
 });
 
+test("the expired state is migrated for a retry", async () => {
+  await using stage = await open();
+  const { cluster, hold, functions } = stage;
+  await cluster.settled(hold("ann").take(2));
+  await cluster.sleep(7_000);
+  await cluster.settled(hold("ann").take(30));
+  const next = defineFunction({
+    version: 2,
+    state: { seats: crdt.counter(), places: crdt.register(0) },
+    migrate: (state) => state.places.set(state.seats.value),
+    handlers: { touch() {} },
+    onExpire: (ctx) => ctx.send(functions.show, "tonight").add(-ctx.state.places.value),
+  });
+  for (const { node } of cluster.nodes.values())
+    await cluster.settled(node.reload({ ...functions, hold: next }));
+  await stage.resolveAll("redeliver");
+  assert.equal(await stage.taken(), 30);
+});
+
 test("a failed whileConnected can be retried", async () => {
   await using stage = await open();
   const { cluster } = stage;

@@ -78,6 +78,18 @@ test("forgotten owners that return in time restore the partitions", async () => 
   assert.equal((await bank.recover(true)).refoundedCount, 0);
 });
 
+test("a repeated forget reaches an owner that has returned since", async () => {
+  const bank = await setUp({ hasBucket: false, hasDisks: true });
+  bank.kill(victims);
+  await bank.forget();
+  await bank.time.sleep(30_000);
+  bank.begin(["c"], { bucket: undefined, join: ["a"] });
+  await bank.time.sleep(10_000);
+  bank.node("a").forget("d");
+  await bank.time.sleep(10_000);
+  assert.equal(await bank.total("a"), money);
+});
+
 for (const hasBucket of [true, false])
   test(`owners that return too late set their keys aside, ${hasBucket ? "with" : "without"} a bucket`, async () => {
     const bank = await setUp({ hasBucket, hasDisks: true });
