@@ -69,6 +69,8 @@ export class SearchCalls {
   readonly #lives: Live[] = [];
   readonly #abort = new AbortController();
   readonly #openWrites = new Set<readonly Change[]>();
+  /** The changes of writes whose outcome is unknown. A merge may bring them in much later. */
+  readonly #doubtful: Change[] = [];
   readonly #openSearches = new Set<States>();
   /** What each key was when it last had a primary, and what writes may have made of it since. */
   readonly #lastKnown: States = stockKeys.map(() => [undefined]);
@@ -156,7 +158,7 @@ export class SearchCalls {
     const { cluster, scenario, faults, releases, violations } = this.#setting;
     const [states, before] = [this.#states(), this.#editions()];
     const [switchCount, beganAt] = [releases.switches.length, Math.round(cluster.time.now)];
-    for (const changes of this.#openWrites) addTo(states, changes);
+    for (const changes of [...this.#openWrites, this.#doubtful]) addTo(states, changes);
     this.#openSearches.add(states);
     const answer = await this.#answerTo(search).finally(() => this.#openSearches.delete(states));
     // Keys may go back to older states.
@@ -224,10 +226,15 @@ export class SearchCalls {
   async #during(changes: readonly Change[], write: Promise<void>): Promise<void> {
     this.#openWrites.add(changes);
     for (const states of this.#openSearches) addTo(states, changes);
-    await write.finally(() => {
+    try {
+      await write;
+    } catch (error) {
+      if (error instanceof LatticeError && error.indeterminate) this.#doubtful.push(...changes);
+      throw error;
+    } finally {
       this.#openWrites.delete(changes);
       addTo(this.#lastKnown, changes);
-    });
+    }
   }
 
   /** Has any node deploy an edition, undo the last deploy, or go back to any release. */
