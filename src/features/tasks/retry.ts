@@ -1,5 +1,4 @@
 /** Moves a task that has failed to its entity's failed tasks, and back when it is retried. */
-import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { intervention } from "../../runtime/calls/interventions.ts";
@@ -78,7 +77,6 @@ export function retire(
   task: StoredTask,
   ofOnEnd?: KeptError | "handled",
 ): void {
-  assert(task.isEnding, "only a task that has ended or was cancelled is removed");
   const isHandled = ofOnEnd === "handled";
   const reason = reasonToKeep(task, isHandled ? undefined : ofOnEnd);
   if (reason !== undefined && !draft.isFork) {
