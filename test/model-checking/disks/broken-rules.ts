@@ -9,7 +9,7 @@ interface SizedProof extends Proof {
   readonly bounds?: Partial<Bounds>;
 }
 
-const lost = { nodes: 4, replicas: 2, mayLoseOwners: true };
+const lost = { nodes: 4, replicas: 2, calls: Array<boolean>(6).fill(true), mayLoseOwners: true };
 
 export const proofs: Readonly<Record<Mutant, SizedProof>> = {
   halfBase: {
@@ -125,7 +125,7 @@ export const proofs: Readonly<Record<Mutant, SizedProof>> = {
   },
   foundsTwice: {
     promise: "R1",
-    bounds: lost,
+    bounds: { ...lost, nodes: 5 },
     trace: `loseOwners; beginFounding 3; beginFounding 2; survey 3 3; survey 2 3; survey 2 4;
       survey 2 2; survey 3 2; survey 2 4; survey 3 4; survey 3 2; survey 2 3; survey 3 3;
       survey 3 4; found 3; survey 2 2; found 2`,
