@@ -117,7 +117,7 @@ test("the expired state is migrated for a retry", async () => {
     version: 2,
     state: { seats: crdt.counter(), places: crdt.register(0) },
     migrate: (state) => state.places.set(state.seats.value),
-    handlers: { touch() {} },
+    handlers: { free: (ctx) => ctx.state.places.set(0) },
     onExpire: (ctx) => ctx.send(functions.show, "tonight").add(-ctx.state.places.value),
   });
   for (const { node } of cluster.nodes.values())
