@@ -270,7 +270,7 @@ export class SearchCalls {
     });
   }
 
-  /** The state of each key on its primary. Without one, any copy may win. */
+  /** The state of each key on all nodes that take themselves for its primary. If none is right, any copy may win. */
   #states(): States {
     const { faults, observer } = this.#setting;
     const all = faults.ledger.living().map(({ node }) => node!.parts);
@@ -278,12 +278,12 @@ export class SearchCalls {
       const name = `stock/${key}`;
       const termOf = ({ partitions }: (typeof all)[number]): number =>
         partitions.replica(partitions.partitionOf(name))?.standing.synced?.number ?? 0;
-      // A node that is paused or cut off may not know yet that it has been replaced.
-      const newest = all.filter((one) => all.every((other) => termOf(other) <= termOf(one)));
-      const leaders = newest.filter(({ partitions }) =>
+      const leaders = all.filter(({ partitions }) =>
         partitions.isPrimary(partitions.partitionOf(name)),
       );
-      const lots = (leaders.length > 0 ? leaders : all).flatMap(({ partitions, expiryNow }) => {
+      // A node that is paused or cut off may not know yet that it has been replaced.
+      const isLed = leaders.some((one) => all.every((other) => termOf(other) <= termOf(one)));
+      const lots = (isLed ? leaders : all).flatMap(({ partitions, expiryNow }) => {
         const replica = partitions.replica(partitions.partitionOf(name));
         if (replica === undefined) return [];
         if (replica.isCold(name)) observer.coldReadCount += 1;
@@ -291,7 +291,7 @@ export class SearchCalls {
         const isGone = entity === undefined || entity.isBlank || entity.hasExpired(expiryNow());
         return [isGone ? undefined : plainOf(entity, stockState).lot];
       });
-      if (leaders.length === 0) return [...lots, ...this.#lastKnown[place]!];
+      if (!isLed) return [...lots, ...this.#lastKnown[place]!];
       this.#lastKnown[place] = [...lots];
       return lots;
     });
