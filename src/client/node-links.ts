@@ -189,8 +189,8 @@ export class NodeLinks implements LinkOwner {
     for (const { address, boot } of table.members()) {
       wanted.add(address);
       const link = this.#byAddress.get(address);
-      // The node was restarted: failures of its previous process no longer count.
-      if (link !== undefined && (this.#boots.get(address) ?? boot) < boot) link.forgive();
+      // The node was restarted, or is listed again: the failures until now no longer count.
+      if (this.#boots.size > 0 && (this.#boots.get(address) ?? 0) < boot) link?.forgive();
       if (link === undefined && this.direct && this.#byAddress.size < maxLinks) {
         this.#byAddress.set(address, new NodeLink(this, address));
       }
