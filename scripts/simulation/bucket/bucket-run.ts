@@ -15,6 +15,7 @@ import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
 import { contentsOf } from "../judges/contents.ts";
+import { eventually } from "../judges/eventually.ts";
 import { clockToleranceMs, type InvariantName, type Violations } from "../judges/invariants.ts";
 import { judgePurses } from "../judges/transfer-judge.ts";
 import type { BucketScenario, Scenario } from "../scenario.ts";
@@ -262,13 +263,8 @@ export class BucketRun {
     return id && `${id} still runs`;
   }
 
-  /** Runs the cluster until a problem is gone, and returns whether that happened in time. */
-  async #expect(invariant: InvariantName, problem: () => string | undefined): Promise<boolean> {
-    const { time } = this.#cluster;
-    const untilAt = time.now + limitMs;
-    while (problem() !== undefined && time.now < untilAt) await time.sleep(pollMs);
-    this.#check(invariant, problem());
-    return problem() === undefined;
+  #expect(invariant: InvariantName, problem: () => string | undefined): Promise<boolean> {
+    return eventually(this.#setting, { limitMs, pollMs }, invariant, problem);
   }
 
   #check(invariant: InvariantName, problem: string | undefined): void {

@@ -18,6 +18,7 @@ import { viewsDiffer, whyBusy } from "../../../src/testing/why-busy.ts";
 import { numbersIn, Series } from "../bucket/series.ts";
 import { latecomerPrefix } from "../bucket/store-watch.ts";
 import { contentsOf } from "../judges/contents.ts";
+import { eventually } from "../judges/eventually.ts";
 import { clockToleranceMs, type InvariantName, type Violations } from "../judges/invariants.ts";
 import type { LossScenario, Scenario } from "../scenario.ts";
 
@@ -240,12 +241,8 @@ export class LossRun {
     return names;
   }
 
-  async #expect(invariant: InvariantName, problem: () => string | undefined): Promise<boolean> {
-    const { time } = this.#cluster;
-    const untilAt = time.now + limitMs;
-    while (problem() !== undefined && time.now < untilAt) await time.sleep(pollMs);
-    this.#check(invariant, problem());
-    return problem() === undefined;
+  #expect(invariant: InvariantName, problem: () => string | undefined): Promise<boolean> {
+    return eventually(this.#setting, { limitMs, pollMs }, invariant, problem);
   }
 
   #check(invariant: InvariantName, problem: string | undefined): void {
