@@ -10,7 +10,10 @@ export interface Silence {
   readonly advice: string;
 }
 
-/** New code may block a node forever. Loading a bundle blocks it too, so this exceeds the time allowed for that. */
+/**
+ * The silence to allow while a node tries new code, which may block it forever. A healthy node is
+ * blocked too while it loads a bundle, so `msMax` exceeds the 20 s that loading may take.
+ */
 export const underNewCode: Silence = {
   msMax: 22_000,
   advice: ", perhaps because of the code: restart it",

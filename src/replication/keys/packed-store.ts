@@ -312,7 +312,10 @@ export class PackedStore {
     this.#arena.trim();
   }
 
-  /** Begins a compaction. Every stack must then pass through `move` before `endCompaction`. */
+  /**
+   * Begins to reclaim the memory of freed records. The caller must then call `move` for every entity,
+   * because `endCompaction` drops the old memory with any records that are still in it.
+   */
   beginCompaction(): void {
     this.#arena.retire(this.#arena.usedBytes - this.#freedBytes);
   }

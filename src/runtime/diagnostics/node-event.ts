@@ -223,8 +223,8 @@ export type NodeEvent =
       readonly traceId?: string;
     }
   /**
-   * A timer's handler failed permanently. A one-off timer is dropped; a periodic one runs again
-   * when it is next due.
+   * A timer's handler failed permanently. A one-off timer ends, and its call is kept as failed work
+   * unless the handler refused with `ctx.fail`. A periodic timer runs again when it is next due.
    */
   | {
       readonly type: "timer.failed";

@@ -12,7 +12,10 @@ const roundBytesMin = 1024 * 1024;
 const roundBytesMax = 16 * 1024 * 1024;
 /** A round takes at least this share of the queued new data, so that a joining node keeps up. */
 const queueShare = 1 / 8;
-/** A round ends early after this time, once it has written as much as the changes. */
+/**
+ * After this time a round ends even if it is not full, provided that it has written more bytes than
+ * calls have added to the log's queue since the last round.
+ */
 const roundMs = 10;
 const pollMs = 1;
 

@@ -69,7 +69,10 @@ export class KeyShedding {
     this.#grantedAt = now;
   }
 
-  /** Learns from a transaction that gives up the key, if its time was all but over. */
+  /**
+   * Notes that a transaction has released the key. If it got the key late and held it until about its
+   * deadline, that is a sign of overload, and the time that it held the key is the least that others need.
+   */
   noteReleased(deadlineAt: number, allowedMs: number, now: number): void {
     const heldMs = now - this.#grantedAt;
     if (now <= deadlineAt - answerMarginMs(allowedMs) / 2 || heldMs > allowedMs / 2) return;

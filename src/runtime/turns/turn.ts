@@ -287,7 +287,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#open().successor = next;
   }
 
-  /** The held key that `ctx.transact` has met outside a transaction. It dooms a run, and the next waits for it. */
+  /**
+   * The busy key that a plain handler's `ctx.transact` has asked for. That run of the handler is
+   * discarded, and the call runs again once the key is free (`key-waits.ts`).
+   */
   get heldKey(): EntityAddress | undefined {
     return this.#extras?.heldKey;
   }

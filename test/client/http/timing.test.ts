@@ -80,7 +80,7 @@ test("calls take turns among the nodes, and new clients avoid one that was silen
   assert.deepEqual(await askedByCalls(4), ["bad", "good", "good", "good", "good"]);
 });
 
-test("once a copy has got past a stalled node, further copies follow every second", async () => {
+test("after a repeated request has got past a stalled node, the next call repeats its request every second", async () => {
   let stallCount = 1;
   const counter = counterBehind(playNode(() => (stallCount-- > 0 ? never() : reply)));
   await inTime(counter.add(1));

@@ -133,7 +133,7 @@ test("only nodes that have others to warn load the code for that ahead of a stal
   }
 });
 
-test("the time that a run needs for its calls raises no alarm, unless it has few", async () => {
+test("a handler that blocks its node is excused while it makes hundreds of calls, but not if it makes only a few", async () => {
   for (const [countPerRound, expected] of [
     [200, ""],
     [2, "began ended"],

@@ -192,7 +192,7 @@ test("two texts that differ only in their punctuation find each other", () => {
   );
 });
 
-test("whatever surrounds them, the parts of a run are found in any order, and joined between numbers", () => {
+test("a word such as ab-12 is found in any text, typed without its punctuation or with its parts reversed", () => {
   const part = fc.stringMatching(/^[ab12]{1,4}$/);
   const gap = fc.constantFrom(" ", "-", "-", ".", ",", "/", ":", "'", "--", ") ");
   const texts = fc.array(fc.tuple(part, gap), { minLength: 1, maxLength: 40, size: "max" });

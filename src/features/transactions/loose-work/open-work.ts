@@ -12,7 +12,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { PartWork } from "../../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../../runtime/turns/turn.ts";
 
-/** Work that goes to sleep again this often does not end by itself. */
+/** Work that sleeps again after this many early wake-ups is taken for an endless loop. */
 const wakesMax = 16;
 
 export class OpenWork implements PartWork {
@@ -20,7 +20,10 @@ export class OpenWork implements PartWork {
   readonly #turn: Turn;
   #openCount = 0;
   #changeCount = 0;
-  /** The number of changes that the turn had made when it had to stop making any. */
+  /**
+   * The turn's count of changes once its handler had returned and only sleeps were left. A later
+   * change comes from code after such a sleep, and fails the transaction.
+   */
   #finalCount: number | undefined = undefined;
   #sleeps: Set<() => void> | undefined = undefined;
   #rejections: RejectionWatch | undefined = undefined;
@@ -35,12 +38,12 @@ export class OpenWork implements PartWork {
     this.#turn = turn;
   }
 
-  /** Whether nothing is known that could go on, or could have gone unnoticed. */
+  /** Whether the handler has no open promise of `ctx`, has never slept, and has met no error. */
   get isEmpty(): boolean {
     return this.#openCount === 0 && this.#sleeps === undefined && this.#rejections === undefined;
   }
 
-  /** Whether the turn has changed anything since it had to stop. */
+  /** Whether the turn has changed anything after `#finalCount` was taken. */
   get hasChangedLate(): boolean {
     return this.#finalCount !== undefined && this.#finalCount !== this.#changesSoFar;
   }

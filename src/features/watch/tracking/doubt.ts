@@ -16,11 +16,15 @@ export class Doubt {
     this.#runtime = runtime;
   }
 
-  /** Whether a node has come into doubt, or a primary may have been replaced without knowing it. */
+  /**
+   * Whether `take` may have a new node to report: one was passed to `raise`, or the routes have
+   * changed, which may have replaced a primary.
+   */
   get isRaised(): boolean {
     return this.#raised.size > 0 || this.#epoch !== this.#runtime.routes.epoch;
   }
 
+  /** Like `isRaised`, but also true for as long as a living member cannot be reached. */
   get exists(): boolean {
     return this.isRaised || this.#cutOff().length > 0;
   }
