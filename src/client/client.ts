@@ -72,7 +72,8 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    * import { crdt, defineFunction } from "latticework";
    * import { connect } from "latticework/client";
    *
-   * const note = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const note = define({
    *   state: { body: crdt.text() },
    *   documents: { read: true, write: true },
    * });

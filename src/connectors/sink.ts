@@ -183,7 +183,8 @@ const rules = {
  * import { defineFunction, event, on } from "latticework";
  * import { defineSink, redisStream } from "latticework/connectors";
  *
- * const order = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const order = define({
  *   state: {},
  *   events: { paid: event<number>() },
  * });

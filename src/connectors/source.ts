@@ -178,7 +178,8 @@ const rules = {
  * import { crdt, defineFunction } from "latticework";
  * import { defineSource, redisStream } from "latticework/connectors";
  *
- * const counter = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const counter = define({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

@@ -50,11 +50,12 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const product = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const product = define({
    *   state: { price: crdt.register(0) },
    *   queries: { price: (ctx) => ctx.state.price.value },
    * });
-   * const shop = defineFunction({
+   * const shop = define({
    *   handlers: { quote: (ctx, sku: string) => ctx.get(product, sku).price() },
    * });
    * ```
@@ -68,8 +69,8 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const seat = defineFunction({
-   *   whenSplit: "refuse", // or both sides of a split network book it
+   * const define = defineFunction.with({ strict: true });
+   * const seat = define({
    *   state: { taken: crdt.flag() },
    *   handlers: {
    *     book(ctx) {
@@ -98,8 +99,9 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    * ```ts
    * import { defineFunction } from "latticework";
    *
+   * const define = defineFunction.with({ strict: true });
    * const primes = new URL("./count-primes.js", import.meta.url);
-   * const math = defineFunction({
+   * const math = define({
    *   handlers: { countPrimes: (ctx, below: number) => ctx.compute<number>(primes, below) },
    * });
    * ```
@@ -133,11 +135,12 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const counter = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const counter = define({
    *   state: { count: crdt.counter() },
    *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
    * });
-   * const page = defineFunction({
+   * const page = define({
    *   state: {},
    *   handlers: { visit: (ctx) => ctx.send(counter, "visits").add(1) },
    * });
@@ -155,13 +158,12 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const stock = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const stock = define({
    *   state: { left: crdt.counter() },
-   *   whenSplit: "refuse",
    * });
-   * const order = defineFunction({
+   * const order = define({
    *   state: { placed: crdt.flag() },
-   *   whenSplit: "refuse",
    *   handlers: {
    *     // Call this on a key such as "{shop}order-1".
    *     place(ctx) {
@@ -186,7 +188,8 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { defineFunction } from "latticework";
    *
-   * const reminder = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const reminder = define({
    *   state: {},
    *   handlers: {
    *     set: (ctx, text: string) => ctx.schedule("ring", { inMs: 60_000 }, text),
@@ -208,7 +211,8 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const room = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const room = define({
    *   state: { online: crdt.set<string>() },
    *   handlers: {
    *     join(ctx, name: string) {
@@ -255,7 +259,8 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const login = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const login = define({
    *   state: { user: crdt.register("") },
    *   handlers: {
    *     begin(ctx, user: string) {
@@ -281,7 +286,8 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { defineFunction } from "latticework";
    *
-   * const room = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const room = define({
    *   state: {},
    *   handlers: { typing: (ctx, name: string) => ctx.broadcast({ typing: name }) },
    * });
@@ -296,7 +302,8 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const order = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const order = define({
    *   state: { paid: crdt.flag() },
    *   handlers: {
    *     pay(ctx) {

@@ -389,7 +389,8 @@ export interface DefineFunction extends Omittable<{
    * ```ts
    * import { defineFunction } from "latticework";
    *
-   * const greeter = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const greeter = define({
    *   handlers: { greet: (ctx, name: string) => `Hello, ${name}!` },
    * });
    * ```
@@ -452,7 +453,8 @@ export interface DefineFunction extends Omittable<{
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const counter = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const counter = define({
    *   state: { count: crdt.counter() },
    *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
    *   queries: { count: (ctx) => ctx.state.count.value },

@@ -59,7 +59,8 @@ export interface Emitter<E> {
    * ```ts
    * import { defineFunction, event } from "latticework";
    *
-   * const order = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const order = define({
    *   state: {},
    *   events: { paid: event<{ amount: number }>() },
    *   handlers: { pay: (ctx, amount: number) => ctx.emit("paid", { amount }) },
@@ -167,11 +168,12 @@ export function event<D = undefined>(): StandardSchema<D> {
  * ```ts
  * import { crdt, defineFunction, event, on } from "latticework";
  *
- * const order = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const order = define({
  *   state: {},
  *   events: { paid: event<number>() },
  * });
- * const revenue = defineFunction({
+ * const revenue = define({
  *   state: { total: crdt.counter() },
  *   handlers: { add: (ctx, amount: number) => ctx.state.total.add(amount) },
  *   follows: [on(order.events.paid, () => "all", "add")],

@@ -32,7 +32,8 @@ export interface CheckedHandler<C, In, Out, R> {
  * import { crdt, defineFunction, handler } from "latticework";
  * import { z } from "zod";
  *
- * const counter = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const counter = define({
  *   state: { count: crdt.counter() },
  *   handlers: { add: handler(z.number().positive(), (ctx, by) => ctx.state.count.add(by)) },
  * });

@@ -31,7 +31,8 @@ export interface InternalMark {
  * ```ts
  * import { crdt, defineFunction, internal } from "latticework";
  *
- * const account = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const account = define({
  *   state: { balance: crdt.counter() },
  *   handlers: { credit: internal((ctx, amount: number) => ctx.state.balance.add(amount)) },
  * });

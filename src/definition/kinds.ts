@@ -250,7 +250,8 @@ function register(initial: Value): RegisterKind<Value> {
  * ```ts
  * import { crdt, defineFunction } from "latticework";
  *
- * const user = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const user = define({
  *   state: { profile: crdt.record({ name: "", bio: "" }) },
  *   handlers: { describe: (ctx, bio: string) => ctx.state.profile.update({ bio }) },
  *   queries: { profile: (ctx) => ctx.state.profile.value },

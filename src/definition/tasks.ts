@@ -77,7 +77,8 @@ export interface Task<E = EventSchemas> {
    * ```ts
    * import { defineFunction } from "latticework";
    *
-   * const monitor = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const monitor = define({
    *   state: {},
    *   tasks: {
    *     probe: (task, url: string) =>
@@ -185,7 +186,8 @@ export interface TaskStarter<T> {
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const trial = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const trial = define({
    *   state: { expired: crdt.flag() },
    *   tasks: { wait: (task, days: number) => task.sleep("trial", days * 86_400_000) },
    *   handlers: {

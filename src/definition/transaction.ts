@@ -24,8 +24,8 @@ export interface Transactional<C, A extends readonly unknown[], R, I = never> {
  * ```ts
  * import { crdt, defineFunction, internal, transaction } from "latticework";
  *
- * const wallet = defineFunction({
- *   whenSplit: "refuse",
+ * const define = defineFunction.with({ strict: true });
+ * const wallet = define({
  *   state: { balance: crdt.counter() },
  *   handlers: {
  *     receive: internal((ctx, amount: number) => ctx.state.balance.add(amount)),

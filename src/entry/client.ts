@@ -35,7 +35,8 @@ export { LatticeError } from "../model/error.ts";
  * import { crdt, defineFunction } from "latticework";
  * import { connect } from "latticework/client";
  *
- * const counter = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const counter = define({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

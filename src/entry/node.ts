@@ -214,7 +214,8 @@ export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDispo
  * import { crdt, defineFunction } from "latticework";
  * import { startNode } from "latticework/node";
  *
- * const counter = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const counter = define({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

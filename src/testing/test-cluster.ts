@@ -278,7 +278,8 @@ const rules = {
  * import { crdt, defineFunction } from "latticework";
  * import { createTestCluster } from "latticework/testing";
  *
- * const counter = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const counter = define({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

@@ -91,7 +91,8 @@ interface Loop {
  * import { crdt, defineFunction } from "latticework";
  * import { httpClient } from "latticework/http";
  *
- * const counter = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const counter = define({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

@@ -77,7 +77,8 @@ type HandleWatching<S, Q> =
          * import { crdt, defineFunction } from "latticework";
          * import { connect } from "latticework/client";
          *
-         * const counter = defineFunction({
+         * const define = defineFunction.with({ strict: true });
+         * const counter = define({
          *   state: { count: crdt.counter() },
          *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
          * });
@@ -139,7 +140,8 @@ export interface HandleMembers<F, D, I> {
    * import { crdt, defineFunction } from "latticework";
    * import { connect } from "latticework/client";
    *
-   * const counter = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const counter = define({
    *   state: { count: crdt.counter() },
    *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
    * });
