@@ -38,8 +38,15 @@ const pages = [
 
 const samplesKeptMs = 300_000;
 
-export function Frame({ visitor }: Pick<PageProps, "visitor">) {
+interface FrameProps extends Pick<PageProps, "visitor"> {
+  /** Shows the form that asks for a token. */
+  readonly signIn: () => void;
+}
+
+export function Frame({ visitor, signIn }: FrameProps) {
   const { mayObserve } = visitor;
+  // Without `auth`, everybody is nameless and may do everything, so a token would change nothing.
+  const isOpen = visitor.id === "" && visitor.mayOperate;
   const { page, choices } = usePlace();
   const overview = usePolled<Overview>(mayObserve ? "admin/overview" : undefined);
   const { value: functions = [] } = usePolled<KnownFunction[]>(
@@ -76,6 +83,7 @@ export function Frame({ visitor }: Pick<PageProps, "visitor">) {
           <Health overview={overview} />
           {visitor.id}
           {token !== null && <button onClick={() => switchToken(null)}>Sign out</button>}
+          {token === null && !isOpen && <button onClick={signIn}>Sign in</button>}
         </div>
       </header>
       <main>

@@ -3,7 +3,9 @@
  */
 import { switchToken, token } from "./requests.ts";
 
-export function SignIn({ refusal }: { readonly refusal: string }) {
+/** `refusal` says why the visitor was not admitted. A guest who has chosen to sign in has none. */
+export function SignIn({ refusal }: { readonly refusal: string | undefined }) {
+  const isRequired = refusal !== undefined && token === null;
   return (
     <form
       class="card"
@@ -12,8 +14,8 @@ export function SignIn({ refusal }: { readonly refusal: string }) {
         switchToken((new FormData(event.currentTarget).get("token") as string).trim());
       }}
     >
-      <p>This cluster requires a token. The token is stored only in this tab.</p>
-      {token !== null && (
+      <p>{isRequired && "This cluster requires a token. "}The token is stored only in this tab.</p>
+      {refusal !== undefined && token !== null && (
         <p class="notice bad" role="alert">
           {refusal}
         </p>
@@ -24,6 +26,11 @@ export function SignIn({ refusal }: { readonly refusal: string }) {
         <input name="token" type="password" pattern="[ -~]+" required autofocus />
       </label>
       <button class="primary">Sign in</button>
+      {!isRequired && (
+        <button type="button" onClick={() => switchToken(null)}>
+          Cancel
+        </button>
+      )}
     </form>
   );
 }
