@@ -60,6 +60,7 @@ export class RecordHandle implements RecordOf<RecordFields> {
         value,
       );
     }
+    place.scope.copies?.noteUpdate?.(place.path, changes, checked as RecordFields);
   }
 
   /** Plain JavaScript has no compiler to point out this mistake. */

@@ -1,6 +1,8 @@
 /**
  * Tracks the copies that the handler of a strict function reads from its state. A change to any of
- * them, at any depth, counts as unsaved unless a later write covers that part.
+ * them, at any depth, counts as unsaved unless a later write covers that part, or the copy itself is
+ * written to another entry of its table or map. An equal value does not count there, since a handler
+ * may change many entries in the same way and forget to write one.
  */
 import { isPlainObject } from "../../model/any-realm.ts";
 import type { Value } from "../../model/value.ts";
@@ -23,6 +25,8 @@ import {
  */
 const olderBytesMax = 16 * 1024 * 1024;
 
+const kindsWithEntries = ["table", "value-map", "map"];
+
 /** A copy, and where and when the handler has read it. */
 export class Reading {
   readonly copy: Copy;
@@ -30,6 +34,8 @@ export class Reading {
   readonly steps: Steps;
   /** When it was read, on a clock that counts the turn's reads and writes. */
   readonly at: number;
+  /** When a read of its entry last returned this copy with changes in it; 0 if never. */
+  sharedAt = 0;
 
   constructor(copy: Copy, place: CopyPlace, steps: Steps, at: number) {
     this.copy = copy;
@@ -37,6 +43,13 @@ export class Reading {
     this.steps = steps;
     this.at = at;
   }
+}
+
+/** A write of an object to a place within a field. */
+interface Placement {
+  readonly path: Steps;
+  readonly stored: Value;
+  readonly at: number;
 }
 
 /** What a turn has done at one path of the state, and at the paths below it. */
@@ -50,6 +63,8 @@ export class Uses {
   /** For each write, when the newest copy of this value was made by then. */
   readonly basedOn = new Set<number>();
   below: Map<string | number, Uses> | undefined = undefined;
+  /** For a whole field, the last write of each object to a place within it. */
+  placements: WeakMap<object, Placement> | undefined = undefined;
 
   /** Returns the uses one step below, for noting one. */
   open(step: string | number): Uses {
@@ -82,8 +97,8 @@ export class StrictCopies implements CopyTracker {
   #clock = 0;
 
   ofStored(place: CopyPlace, key: string | undefined, original: Value, read: Copy["read"]): Value {
-    const earlier = this.#latest.get(place)?.get(key)?.copy;
-    if (earlier?.original === original) return earlier.value;
+    const earlier = this.#latest.get(place)?.get(key);
+    if (earlier?.copy.original === original && this.#share(earlier)) return earlier.copy.value;
     return this.#track(place, key, key === undefined ? [] : [key], new Copy(original, read, true));
   }
 
@@ -107,6 +122,13 @@ export class StrictCopies implements CopyTracker {
     uses.stored = stored;
     uses.basedOn.add(copiedAt);
     uses.below = undefined;
+    if (stored !== undefined) this.noteUpdate(path, given, stored);
+  }
+
+  noteUpdate(path: Steps, given: unknown, stored: Value): void {
+    if (path.length === 1 || typeof given !== "object" || given === null) return;
+    const field = this.#uses.open(path[0]!);
+    (field.placements ??= new WeakMap()).set(given, { path, stored, at: ++this.#clock });
   }
 
   unsaved(): readonly UnsavedChange[] {
@@ -131,6 +153,32 @@ export class StrictCopies implements CopyTracker {
     return copy.value;
   }
 
+  /**
+   * Hands out a stored value's copy again. Returns false if its changes have become another entry,
+   * and the reader needs a new copy. A handler that had already read the changes back takes them
+   * for this entry's, so it keeps the copy, and must write it.
+   */
+  #share(reading: Reading): boolean {
+    const { copy, place, steps, sharedAt } = reading;
+    if (sharedAt === 0) {
+      const isEntry = place.path.length + steps.length > 1;
+      if (!isEntry || !isChanged(copy.original, copy.value)) return true;
+      if (this.#isInOtherEntry(reading)) return false;
+    }
+    reading.sharedAt = ++this.#clock;
+    return true;
+  }
+
+  /** Whether a copy, as it is now, was written to another entry of the table or map that it is from. */
+  #isInOtherEntry({ copy, place, steps, sharedAt }: Reading): boolean {
+    const last = this.#uses.at(place.path[0]!).placements?.get(copy.value as object);
+    if (last === undefined || last.at < sharedAt) return false;
+    const entry = kindsWithEntries.includes(place.kind.kind)
+      ? [...place.path, ...steps]
+      : place.path;
+    return entry.some((step, at) => step !== last.path[at]) && !isChanged(last.stored, copy.value);
+  }
+
   /** Lets a reading give way to a later one of the same value. Returns false if it must stay. */
   #release(reading: Reading): boolean {
     if (this.#olderBytes > olderBytesMax) return !this.#isUnsaved(reading);
@@ -143,9 +191,10 @@ export class StrictCopies implements CopyTracker {
     return true;
   }
 
-  #isUnsaved({ copy, place, steps, at }: Reading): boolean {
+  #isUnsaved(reading: Reading): boolean {
+    const { copy, place, steps, at } = reading;
     const { original, value, isStored, read } = copy;
-    if (!isChanged(original, value)) return false;
+    if (!isChanged(original, value) || this.#isInOtherEntry(reading)) return false;
     let uses = this.#uses;
     for (const step of [...place.path, ...steps]) {
       // After a deletion from a list, the item that was read may be gone, or anywhere else.

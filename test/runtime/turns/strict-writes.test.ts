@@ -21,6 +21,7 @@ const state = {
   members: crdt.set<Value>(),
   groups: crdt.map(crdt.set<Value>()),
   sums: crdt.map(crdt.map(crdt.counter())),
+  cells: crdt.map(crdt.register<Value>(null)),
   log: crdt.table(),
   todos: crdt.list(),
   board: crdt.document(),
@@ -29,6 +30,7 @@ const state = {
 const filling = `
   s.rows.at("a").update({ name: "a" }); s.items.set("k", { n: 1 }); s.members.add({ n: 1 });
   s.groups.at("g").add(1); s.sums.at("g").at("a").add(1); s.log.set(1, { n: 1 });
+  s.cells.at("k").set({ n: 1 }); s.log.set(5, { n: 1 });
   s.todos.push({ id: 1, done: false }, { id: 2, done: false }, { id: 3, done: false });
   s.board.set("a", { n: 1 }); s.board.set("steps", [{ done: false }, { done: false }])`;
 
@@ -62,7 +64,7 @@ test("a change to a copy of any kind of state is refused unless it is written ba
   for (const source of [
     "s.cell.value.n = 1",
     "s.items.get('k').n = 2",
-    "s.log.range()[0][1].n = 2",
+    "s.log.range({ limit: 1 })[0][1].n = 2",
     "for (const member of s.members.values()) member.n = 2",
     "s.row.value.money.usd -= 30",
     "s.row.get('tags').push('x')",
@@ -142,6 +144,39 @@ test("a change that is written back, overwritten or deleted is not refused", asy
   ])
     assert.equal(await refusalOf(source), "", source);
   assert.equal(await refusalOf("return s.todos.toArray().reverse()", "strict", "ask"), "");
+});
+
+test("a changed copy may become another entry of its table or map, and its own entry stays", async (t) => {
+  const refusalOf = await started(t);
+  const stays = (read: string) => `if (${read}.n !== 1) throw new Error("the entry has changed")`;
+  for (const source of [
+    "const [[key, v]] = s.log.range({ limit: 1 }); v.n = 2; s.log.set(key + 1, v)",
+    `s.log.get(1); const v = s.log.get(1); v.n = 2; s.log.set(2, v); ${stays("s.log.get(1)")}`,
+    `const v = s.items.get('k'); v.n = 2; s.items.set('l', v); ${stays("s.items.get('k')")}`,
+    `const v = s.cells.get('k'); v.n = 2; s.cells.at('l').set(v); ${stays("s.cells.get('k')")}`,
+    "const v = s.log.get(1); for (const n of [2, 3]) { v.n = n; s.log.set(n, v) }",
+    "for (const n of [2, 3]) { const v = s.log.get(1); v.n += n; s.log.set(n, v) }",
+    "const v = s.log.get(1); v.n = 2; s.log.set(1, v); v.n = 3; s.log.set(2, v)",
+    "const v = s.log.get(1); v.n = 2; s.log.set(2, v); s.items.set('latest', v)",
+    "const v = s.rows.get('a'); v.name = 'b'; v.tags.push('x'); s.rows.at('b').update(v)",
+    "const v = s.rows.at('a').value; v.name = 'b'; s.rows.at('b').update(v)",
+    "const money = s.rows.at('a').get('money'); money.usd = 0; s.rows.at('b').update({ money })",
+    "s.log.get(1).n = 2; s.log.set(2, s.log.get(1)); s.log.set(1, s.log.get(1)); if (s.log.get(1).n !== 2) throw 0",
+  ])
+    assert.equal(await refusalOf(source), "", source);
+  for (const source of [
+    "const v = s.log.get(1); s.log.set(2, v); v.n = 2",
+    "const v = s.log.get(1); v.n = 2; s.log.set(2, v); s.log.get(1); v.n = 3",
+    "const v = s.log.get(1); v.n = 2; s.log.set(2, v); s.log.get(1).n = 2",
+    "const v = s.log.get(1); v.n = 2; s.items.set('l', v)",
+    "const [a, b] = [s.log.get(1), s.log.get(5)]; a.n = b.n = 2; s.log.set(5, b)",
+    "s.log.get(1).n = 2; s.log.set(2, s.log.get(1)); return s.log.get(1)",
+    "const v = s.rows.get('a'); v.name = 'b'; s.rows.at('b').update(v); v.name = 'c'",
+    "const v = s.rows.get('a'); delete v.name; s.rows.at('a').update(v)",
+    "const v = s.rows.at('a').get('tags'); v.push('x'); s.rows.at('a').update({ money: v })",
+    "const v = s.board.get('a'); v.n = 2; s.board.set('b', v)",
+  ])
+    assert.match(await refusalOf(source), /^invalid_argument.*not written back/, source);
 });
 
 test("a loop of reads past the memory for copies still notices a lost change", async (t) => {
