@@ -38,7 +38,11 @@ export type FindingType =
   /** An index returns a value that it cannot hold. */
   | "unindexed"
   | "migrate-failed"
-  | "index-failed";
+  | "index-failed"
+  /** A stored value has another type than the new initial value, even after `migrate`. */
+  | "mistyped"
+  /** The keys' primary is too old to compare types. */
+  | "uncompared";
 
 export interface KeyExample {
   readonly key: string;
@@ -48,8 +52,17 @@ export interface KeyExample {
   readonly after?: unknown;
 }
 
-/** An event of `deploy --check`. Only the last one has `impact`. */
-export interface CheckProgress {
-  readonly keyCount: number;
+/** All that a survey of the keys has found. */
+export interface Surveyed {
   readonly impact?: readonly Impact[];
+  /**
+   * The findings `mistyped` and `uncompared`. They never fail a check, and are kept out of `impact`
+   * because older commands cannot print them. Absent if there is nothing to say.
+   */
+  readonly types?: readonly Impact[];
+}
+
+/** An event of `deploy --check`. Only the last one has `impact`. */
+export interface CheckProgress extends Surveyed {
+  readonly keyCount: number;
 }

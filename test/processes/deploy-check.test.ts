@@ -17,6 +17,7 @@ test("deploy --check shows what the grants allow, and an endless migrate is refu
     "functions.mjs": code(),
     "good.ts": code("tags.set(1, title.value);"),
     "throws.ts": code('throw new Error("no tag in\\n" + title.value);'),
+    "retyped.ts": code().replace('register("")', "register(0)"),
     "loops.ts": code("for (;;) tags.set(1, title.value);"),
   });
   const node = await project.start("--accept-deploys", "--partitions", "16");
@@ -32,6 +33,11 @@ test("deploy --check shows what the grants allow, and an endless migrate is refu
   assert.match(failed.stdout, /migrate fails for 1 of 1 key.*throws.ts:4/);
   assert.doesNotMatch(failed.stdout, /ann|private/);
   assert.match((await check("deploy,list", "throws.ts")).stdout, /issue\/ann\n/);
+
+  const retyped = await check("deploy", "retyped.ts");
+  assert.equal(retyped.how, 0);
+  assert.match(retyped.stdout, /^issue.state.title is a string, but starts as a number, in 1 of 1/);
+  assert.doesNotMatch(retyped.stdout, /ann|private/);
 
   const looped = await run("deploy", "deploy", "loops.ts");
   assert.match(looped.stderr, /nothing was changed: issue: migrate did not end/);

@@ -7,7 +7,7 @@ import { Operator } from "../operate/operator.ts";
 import { underNewCode, whileAlive } from "../operate/while-alive.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Invocation } from "../verb.ts";
-import { hasFailures, impactTexts } from "./impact-text.ts";
+import { hasFailures, impactTexts, typeTexts } from "./impact-text.ts";
 import type { ReleaseOrder } from "./order-release.ts";
 
 export async function checkDeploy(
@@ -18,7 +18,7 @@ export async function checkDeploy(
   const operator = await Operator.reach(invocation);
   terminal.progress("trying it on one node …");
   const page = `check-deploy?${String(new URLSearchParams(query))}`;
-  const { keyCount, impact } = await whileAlive(operator, underNewCode, async (signal) => {
+  const { keyCount, impact, types } = await whileAlive(operator, underNewCode, async (signal) => {
     for await (const step of operator.perform<CheckProgress>(page, { body, signal })) {
       if (step.impact !== undefined) return { ...step, impact: step.impact };
       terminal.progress(`checked ${counted(step.keyCount, "key")} …`);
@@ -28,12 +28,19 @@ export async function checkDeploy(
   const fails = impact.some(hasFailures);
   const ok = !fails && impact.every(({ isComplete }) => isComplete);
   const problem = fails ? "some fail" : "others are out of reach (see latticework status)";
+  const isMistyped = types?.some(({ findings }) =>
+    findings.some(({ type }) => type === "mistyped"),
+  );
+  const passed = isMistyped === true ? "some contradict the new initial values" : "none fails";
   const summary =
-    impact.length === 0
+    impact.length === 0 && isMistyped !== true
       ? "the code loads, removes no state, and has no migrate or index to try"
-      : `checked ${counted(keyCount, "key")}: ${ok ? "none fails" : problem}`;
-  const texts = impact.flatMap((one) => impactTexts(one, invocation));
-  terminal.result({ ok, keyCount, impact }, () =>
+      : `checked ${counted(keyCount, "key")}: ${ok ? passed : problem}`;
+  const texts = [
+    ...impact.flatMap((one) => impactTexts(one, invocation)),
+    ...(types ?? []).flatMap((one) => typeTexts(one, invocation)),
+  ];
+  terminal.result({ ok, keyCount, impact, ...(types && { types }) }, () =>
     [...texts, `${summary}; nothing was changed`].join("\n"),
   );
   return ok ? exitCodes.ok : exitCodes.failed;

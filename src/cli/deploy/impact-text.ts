@@ -25,6 +25,14 @@ export function impactTexts(impact: Impact, invocation: Invocation): readonly st
   return paragraphs.map((lines) => lines.map(printable).join("\n    "));
 }
 
+/** Like `impactTexts`, for a comparison of types that was meant to reach all keys. */
+export function typeTexts(types: Impact, invocation: Invocation): readonly string[] {
+  const texts = types.findings.length === 0 ? [] : impactTexts(types, invocation);
+  if (types.isComplete) return texts;
+  const reached = `only ${counted(types.keyCount, "key")} could be compared with the new initial values`;
+  return [...texts, printable(`${types.function}: ${reached} (see latticework status)`)];
+}
+
 export function hasFailures({ findings, danger }: Impact): boolean {
   return (
     danger !== undefined ||
@@ -65,6 +73,10 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
       return `${name}.index.${detail} fails for ${keys}: an index holds numbers, booleans and texts of up to ${limits.indexTextLengthMax} characters`;
     case "index-failed":
       return `${name}: index fails for ${keys}, which find and total leave out: ${detail}`;
+    case "mistyped":
+      return `${name}.state.${detail}, in ${keys}. Unless the code expects that, add a field with a new name instead, and fill it in migrate`;
+    case "uncompared":
+      return `${name}: ${keys} were not compared with the new initial values, because their nodes run an older version`;
   }
 }
 

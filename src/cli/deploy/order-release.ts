@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { userInfo } from "node:os";
 import { LatticeError } from "latticework";
-import type { Impact } from "../../model/deploy-impact.ts";
+import type { Surveyed } from "../../model/deploy-impact.ts";
 import type { Overview, ReleaseView } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
@@ -14,11 +14,10 @@ import type { Invocation } from "../verb.ts";
 import { answerMsMax, followOrder } from "./follow-order.ts";
 import { hasFailures, impactTexts } from "./impact-text.ts";
 
-interface Deployed {
+interface Deployed extends Surveyed {
   readonly release: ReleaseView;
   readonly nodes: readonly string[];
   readonly behind: readonly NodeProblem[];
-  readonly impact?: readonly Impact[];
   readonly unprepared?: readonly NodeProblem[];
 }
 
@@ -58,7 +57,7 @@ export async function orderRelease(
   const entry = { operator: operator.pinned(), before };
   const outcome = followOrder<Deployed>({ id, name: page, target, body }, entry, cluster, terminal);
   const deployed = await outcome.finally(() => process.off("SIGINT", interrupted));
-  const { release, nodes, behind, impact = [], unprepared = [] } = deployed;
+  const { release, nodes, behind, impact = [], types = [], unprepared = [] } = deployed;
   terminal.result(deployed, () => `${titleOf(release)} runs on ${counted(nodes.length, "node")}`);
   for (const { node, problem } of behind) {
     terminal.comment(`${terminal.paint("yellow", "●")} not on ${node}: ${printable(problem)}`);
@@ -67,7 +66,7 @@ export async function orderRelease(
     const what = `searches wait while ${node} builds its indexes: it ${printable(problem)}`;
     terminal.comment(`${terminal.paint("yellow", "●")} ${what}`);
   }
-  for (const text of impact.flatMap((one) => impactTexts(one, invocation))) {
+  for (const text of [...impact, ...types].flatMap((one) => impactTexts(one, invocation))) {
     terminal.comment(`${terminal.paint("yellow", "●")} ${text}`);
   }
   if (impact.some(hasFailures)) {

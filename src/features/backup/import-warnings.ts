@@ -7,6 +7,7 @@ import type { MapKind, RegisterKind } from "../../definition/kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { initialFields, type RecordFields } from "../../state/crdt/plain-node.ts";
 import type { AnyKind } from "../../state/drafts/draft-node.ts";
+import { contradiction, valueTypeOf } from "../../state/initial-types.ts";
 import type { LazyEntry } from "./state-entry.ts";
 
 export function warningsFor(definition: RegisteredFunction, entry: LazyEntry): readonly string[] {
@@ -51,16 +52,6 @@ function fieldWarnings(initial: RecordFields, given: object, path: string): stri
 }
 
 function valueWarnings(initialValue: unknown, value: unknown, path: string): string[] {
-  const [given, initial] = [typeOf(value), typeOf(initialValue)];
-  if (given === initial || initial === "null") return [];
-  return [
-    `${path} is ${given}, but starts as ${initial}: handlers, ranges and sums may not expect that`,
-  ];
-}
-
-function typeOf(value: unknown): string {
-  if (value === null) return "null";
-  if (value instanceof Uint8Array) return "bytes";
-  if (Array.isArray(value)) return "an array";
-  return typeof value === "object" ? "an object" : `a ${typeof value}`;
+  const text = contradiction(path, value, valueTypeOf(initialValue));
+  return text === undefined ? [] : [`${text}: handlers, ranges and sums may not expect that`];
 }

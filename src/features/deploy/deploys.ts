@@ -5,7 +5,7 @@
  *     store ─▶ this node tries it ─▶ all load it ─▶ try it on keys ─▶ all build its indexes ─▶ update the history ─▶ all switch
  */
 import { isFinal } from "../../membership/member.ts";
-import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
+import type { CheckProgress, Impact, Surveyed } from "../../model/deploy-impact.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
@@ -30,19 +30,18 @@ import { ask } from "./requests.ts";
 import type { CodeWorld, RunningCode } from "./running-code.ts";
 import { defaultTrialMs, problemInTrial } from "./trial.ts";
 
-export interface Deployed {
+/** The outcome of a deploy or rollback. Its warnings about the stored data are absent if there are none. */
+export interface Deployed extends Surveyed {
   readonly release: Release;
   /** The nodes that run the release. */
   readonly nodes: readonly NodeId[];
   /** The members that do not run the release yet, each with the reason. */
   readonly behind: readonly { readonly node: NodeId; readonly problem: string }[];
-  /** Warnings about the stored data. Absent if there are none. */
-  readonly impact?: readonly Impact[];
   /** The nodes that build indexes only now, while searches wait. Absent if there are none. */
   readonly unprepared?: readonly Unprepared[];
 }
 
-type Warnings = Pick<Deployed, "impact" | "unprepared">;
+type Warnings = Pick<Deployed, keyof Surveyed | "unprepared">;
 
 /** A deploy or rollback that this node performs. */
 interface Work {
@@ -96,7 +95,7 @@ export class Deploys {
     { file, source, trialMs }: { file: string; source: Uint8Array; trialMs: number | undefined },
   ): Promise<Deployed> {
     const { platform, clusterNow } = this.#runtime;
-    let impact: readonly Impact[] = [];
+    let surveyed: Surveyed = {};
     let unprepared: readonly Unprepared[] = [];
     const deployed = await this.#release(order, async (history, publish) => {
       const id = `${numberOf(history) + 1}-${platform.ids.unique()}`;
@@ -104,8 +103,8 @@ export class Deploys {
       this.#onTrial.add(bundle);
       try {
         await this.#store.put(bundle, source);
-        impact = await warningsOf(await this.#try(bundle, source, trialMs, efforts.deploy));
-        if (trialMs !== 0) refuseDanger(impact);
+        surveyed = await warningsOf(await this.#try(bundle, source, trialMs, efforts.deploy));
+        if (trialMs !== 0) refuseDanger(surveyed.impact ?? []);
         unprepared = await this.#prepare(order, work, history, { bundle, isUrgent: false });
       } catch (error) {
         // If this fails, the next deploy deletes the bundle.
@@ -116,7 +115,7 @@ export class Deploys {
       }
       return publish(withDeploy(history, order, bundle, clusterNow()));
     });
-    return withWarnings(deployed, impact, unprepared);
+    return withWarnings(deployed, surveyed, unprepared);
   }
 
   /**
@@ -326,12 +325,12 @@ function refuseDanger(impact: readonly Impact[]): void {
 
 function withWarnings(
   deployed: Deployed,
-  impact: readonly Impact[],
+  surveyed: Surveyed,
   unprepared: readonly Unprepared[],
 ): Deployed {
   return {
     ...deployed,
-    ...(impact.length > 0 && { impact }),
+    ...surveyed,
     ...(unprepared.length > 0 && { unprepared }),
   };
 }

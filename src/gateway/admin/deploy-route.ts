@@ -12,7 +12,7 @@
 import { codeFunction } from "../../features/deploy/code-store.ts";
 import type { Deployed, Deploys } from "../../features/deploy/deploys.ts";
 import type { Order } from "../../features/deploy/releases.ts";
-import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
+import type { CheckProgress, Impact, Surveyed } from "../../model/deploy-impact.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { isGranted } from "../../model/principal.ts";
@@ -53,9 +53,9 @@ export async function checkDeploy(
  * Removes what the principal may not read, because the output of deploys ends up in build logs.
  * States and error messages need `operate`, as an export does. For keys, `list` is enough.
  */
-function shownTo<T extends Deployed | CheckProgress>({ principal }: AdmittedRequest, answer: T): T {
-  if (answer.impact === undefined || isGranted(principal, "operate")) return answer;
-  const impact = answer.impact.map((one): Impact => ({
+function shownTo<T extends Surveyed>({ principal }: AdmittedRequest, answer: T): T {
+  if (isGranted(principal, "operate")) return answer;
+  const shown = (one: Impact): Impact => ({
     ...one,
     findings: one.findings.map((finding) => ({
       ...finding,
@@ -63,8 +63,13 @@ function shownTo<T extends Deployed | CheckProgress>({ principal }: AdmittedRequ
         .filter(({ key }) => isGranted(principal, "list", one.function, key))
         .map(({ key }) => ({ key })),
     })),
-  }));
-  return { ...answer, impact };
+  });
+  const { impact, types } = answer;
+  return {
+    ...answer,
+    ...(impact && { impact: impact.map(shown) }),
+    ...(types && { types: types.map(shown) }),
+  };
 }
 
 function trialMsOf(request: AdmittedRequest): number | undefined {

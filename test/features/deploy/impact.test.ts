@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Functions } from "../../../src/definition/function-definition.ts";
 import type { Migrate } from "../../../src/definition/migration.ts";
-import { crdt, defineFunction } from "../../../src/entry/main.ts";
-import type { Impact } from "../../../src/model/deploy-impact.ts";
+import { crdt, defineFunction, type Value } from "../../../src/entry/main.ts";
+import type { Impact, Surveyed } from "../../../src/model/deploy-impact.ts";
 import { sha256 } from "../../../src/platform/node/sha256.ts";
 import { loadYjs } from "../../../src/state/yjs.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
@@ -59,9 +59,9 @@ async function start() {
     cluster.settled(Promise.all(Array.from({ length: 30 }, (_, n) => item(n).set(n))));
   await fill();
   const order = () => ({ id: String(cluster.time.now), by: "ann" });
-  async function check(functions: Functions, onStep?: () => unknown): Promise<readonly Impact[]> {
-    for await (const { impact } of await deploys.check("new.ts", sourceOf(functions), 0)) {
-      if (impact !== undefined) return impact;
+  async function survey(functions: Functions, onStep?: () => unknown): Promise<Surveyed> {
+    for await (const step of await deploys.check("new.ts", sourceOf(functions), 0)) {
+      if (step.impact !== undefined) return step;
       await onStep?.();
     }
     assert.fail("the check ended without a report");
@@ -69,8 +69,10 @@ async function start() {
   return Object.assign(cluster, {
     item,
     fill,
-    check: (functions: Functions, onStep?: () => unknown) =>
-      cluster.settled(check(functions, onStep)),
+    survey: (functions: Functions, onStep?: () => unknown) =>
+      cluster.settled(survey(functions, onStep)),
+    check: async (functions: Functions, onStep?: () => unknown) =>
+      (await cluster.settled(survey(functions, onStep))).impact!,
     deploy: (functions: Functions) =>
       cluster.settled(deploys.deploy(order(), "new.ts", sourceOf(functions), 100)),
     rollBack: (to: number) => cluster.settled(deploys.rollBack(order(), to)),
@@ -121,6 +123,93 @@ test("a check names the removed fields of records that hold data", async () => {
     "item hidden-field one.old": 10,
     "item hidden-field many.old": 20,
   });
+  await stage.end();
+});
+
+/** Stores `values[key]`, if there is one, in a register, a record, and maps of both. */
+function holderOf(initial: Value, values: readonly Value[] = [], converted?: Value) {
+  const state = {
+    cell: crdt.register<Value>(initial),
+    row: crdt.record<{ field: Value }>({ field: initial }),
+    cells: crdt.map(crdt.register<Value>(initial)),
+    records: crdt.map(crdt.record<{ field: Value }>({ field: initial })),
+  };
+  const migrate: Migrate<typeof state> = ({ cell, row, cells }) => {
+    cell.set(converted!);
+    row.update({ field: converted! });
+    cells.clear();
+  };
+  return defineFunction({
+    state,
+    ...(converted !== undefined && { version: 2, migrate }),
+    handlers: {
+      set({ state }, key: number) {
+        const field = values[key];
+        if (field === undefined) return;
+        for (const cell of [state.cell, state.cells.at("a"), state.cells.at("b")]) cell.set(field);
+        for (const row of [state.row, state.records.at("a")]) row.update({ field });
+      },
+      remove: (ctx) => ctx.delete(),
+    },
+  });
+}
+
+test("a check names stored values that contradict a new initial value, and no others", async () => {
+  const cases: [before: Value, stored: Value[], after: Value, found?: string][] = [
+    ["", ["a", null], { url: "" }, " is a string, but starts as an object"],
+    [0, [1, "2"], "", " is a number, but starts as a string"],
+    [{}, [{}], [], " is an object, but starts as an array"],
+    [null, ["a", null], "", " is null, but starts as a string"],
+    [{ n: "" }, [{ n: "1" }], { n: 0 }, ".n is a string, but starts as a number"],
+    [{ n: 0 }, [{ n: 1 }], { n: 0, m: 0, note: null }, ".m is missing, but starts as a number"],
+    ["", ["a", 1], null],
+    ["", ["a", 1, null], "other"],
+    ["", [], 0],
+  ];
+  const stage = await start();
+  for (const [before, stored, after, found] of cases) {
+    await stage.deploy({ item: holderOf(before, stored) });
+    await stage.fill();
+    const { impact, types } = await stage.survey({ item: holderOf(after) });
+    const labels = found === undefined ? [] : ["cell", "row.field", "cells.*", "records.*.field"];
+    const expected = labels.map((label) => [`item mistyped ${label}${found!}`, 1]);
+    const counts = [impact, countsOf(types)];
+    assert.deepEqual(counts, [[], Object.fromEntries(expected)], JSON.stringify([before, after]));
+    for (const key of stored.keys()) await stage.settled(stage.item(key).remove());
+  }
+  await stage.end();
+});
+
+test("types are compared after migrate, by deploys too, and also in a field that returns", async () => {
+  const stage = await start();
+  await stage.deploy({ item: holderOf("", ["a"]) });
+  await stage.fill();
+  const item = holderOf(0, [], 1);
+  const left = { "item mistyped records.*.field is a string, but starts as a number": 1 };
+  assert.deepEqual(countsOf((await stage.survey({ item })).types), left);
+  assert.deepEqual(countsOf((await stage.deploy({ item })).types), left);
+
+  const euros = defineFunction({ state: { euros: crdt.register("") }, handlers: { get: () => 0 } });
+  assert.deepEqual(countsOf((await stage.survey({ item: euros })).types), {
+    "item mistyped euros is a number, but starts as a string": 30,
+  });
+  await stage.end();
+});
+
+test("a comparison of types says which keys it has missed, and fails no check", async (t) => {
+  const stage = await start();
+  const state = { ...itemOf().state, added: crdt.register(0) };
+  const item = defineFunction({ state, handlers: { get: () => 0 } });
+  const functions = { item, unused: itemOf() };
+  const { format } = stage.node("a").parts;
+  const speaks = t.mock.method(format, "speaks", (node: string) => node !== "b");
+  const count = countsOf((await stage.survey(functions)).types)["item uncompared"]!;
+  assert.ok(count > 0 && count < 30);
+  speaks.mock.restore();
+  const { impact, types } = await stage.survey(functions, () => {
+    for (const host of ["b", "c"]) if (stage.nodes.has(host)) stage.crash(host);
+  });
+  assert.deepEqual([impact, types?.[0]?.isComplete], [[], false]);
   await stage.end();
 });
 

@@ -41,7 +41,7 @@ export async function examineKeys(
   const { platform, pacer } = runtime;
   const untilAt = platform.clock.now() + durationMs;
   const findings = new Findings();
-  const trial = next && new KeyTrial(next, findings);
+  const trial = next && new KeyTrial(next, plan.retyped ?? [], findings);
   const left = new Map(cursors);
   let keyCount = 0;
   const isOver = (): boolean => trial?.danger !== undefined || platform.clock.now() >= untilAt;
@@ -97,6 +97,8 @@ function noteStored(
   const { isRemoved, dueVersion = 0, loweredVersion = Infinity, isMigrateChanged } = plan;
   if (isRemoved) findings.note("hidden-function", "");
   for (const field of hiddenFieldsOf(entity, plan)) findings.note("hidden-field", field);
+  // With new code to try, the trial compares what `migrate` has made of the key.
+  if (next === undefined) findings.noteTypes(entity, plan.retyped ?? []);
   const version = versionOf(entity);
   if (version < dueVersion)
     findings.note("outdated", String(dueVersion), () => ({

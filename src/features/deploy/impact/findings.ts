@@ -1,5 +1,8 @@
 /** Adds up findings about keys, and keeps a few examples of each. */
 import type { Finding, FindingType, KeyExample } from "../../../model/deploy-impact.ts";
+import { splitEntityName } from "../../../model/ids.ts";
+import type { Entity } from "../../../state/entity.ts";
+import { contradictionsIn, type TypedPlace } from "../../../state/initial-types.ts";
 
 const examplesMax = 3;
 
@@ -15,6 +18,12 @@ export class Findings {
     const isFull = this.#all.get(`${type} ${detail}`)?.examples.length === examplesMax;
     const examples = isFull || example === undefined ? [] : [example()];
     this.add({ type, detail, keyCount: 1, examples });
+  }
+
+  /** Counts a key for each way in which its values contradict the types of these places. */
+  noteTypes(entity: Entity, places: readonly TypedPlace[]): void {
+    for (const detail of contradictionsIn(entity, places))
+      this.note("mistyped", detail, () => ({ key: splitEntityName(entity.name).key }));
   }
 
   add({ type, detail, keyCount, examples }: Finding): void {

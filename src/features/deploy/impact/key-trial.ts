@@ -14,6 +14,7 @@ import { sliceMs } from "../../../runtime/scheduler/time-slice.ts";
 import { messageOf } from "../../../runtime/turns/turn-failures.ts";
 import { Draft } from "../../../state/draft.ts";
 import type { Entity } from "../../../state/entity.ts";
+import type { TypedPlace } from "../../../state/initial-types.ts";
 import { writtenOf } from "../../../state/plain.ts";
 import { tryMigration } from "../../migration/migration.ts";
 import { computeValues } from "../../search/indexed-values.ts";
@@ -30,14 +31,16 @@ export class KeyTrial {
   /** Set once the code had to be interrupted. No more keys are tried then. */
   danger: string | undefined;
   readonly #registered: RegisteredFunction;
+  readonly #retyped: readonly TypedPlace[];
   readonly #findings: Findings;
   readonly #context = createContext();
   readonly #script = new Script("run()");
   #key = "";
   #failure: FindingType = "migrate-failed";
 
-  constructor(registered: RegisteredFunction, findings: Findings) {
+  constructor(registered: RegisteredFunction, retyped: readonly TypedPlace[], findings: Findings) {
     this.#registered = registered;
+    this.#retyped = retyped;
     this.#findings = findings;
   }
 
@@ -69,6 +72,7 @@ export class KeyTrial {
     try {
       this.#failure = "migrate-failed";
       const migrated = this.#migrated(copy);
+      this.#findings.noteTypes(migrated, this.#retyped);
       this.#failure = "index-failed";
       const { reason, error, unindexed = [] } = computeValues(migrated, this.#registered);
       if (reason !== undefined) this.#failed(error);

@@ -2,6 +2,7 @@
 import { isInternalName } from "../../../runtime/registry/internal-name.ts";
 import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
 import { removedRecordFields, type RecordField } from "../../../state/filled-fields.ts";
+import { retypedPlaces, type TypedPlace } from "../../../state/initial-types.ts";
 import { isSameCode } from "./same-code.ts";
 
 /** What to look for in the keys of one function. */
@@ -18,6 +19,8 @@ export interface Plan {
   /** The bundle whose `migrate` and `index` are tried. Without it, no user code runs. */
   readonly bundleId?: string | undefined;
   readonly isMigrateChanged?: boolean;
+  /** The places whose stored values are compared with their new initial values. */
+  readonly retyped?: readonly TypedPlace[];
 }
 
 export type Definitions = ReadonlyMap<string, RegisteredFunction>;
@@ -30,10 +33,10 @@ export function definitionsIn(registry: Registry): Definitions {
 
 /** Plans the search for data that `after` hides. */
 export function rollbackPlans(before: Definitions, after: Definitions): readonly Plan[] {
-  return [...before.keys()].map((name) => removalsOf(name, before, after)).filter(hasWork);
+  return [...before.keys()].map((name) => removalsOf(name, before, after)).filter(hasImpact);
 }
 
-/** Plans the search for data that `after` hides, and the trial of its code. */
+/** Plans the search for data that `after` hides or contradicts, and the trial of its code. */
 export function deployPlans(before: Definitions, after: Definitions, id: string): readonly Plan[] {
   const plans = [...new Set([...before.keys(), ...after.keys()])].map((name): Plan => {
     const removals = removalsOf(name, before, after);
@@ -47,9 +50,14 @@ export function deployPlans(before: Definitions, after: Definitions, id: string)
       loweredVersion: goesBack(old, next) ? next.code.version : undefined,
       bundleId: migrate !== undefined || Object.keys(index).length > 0 ? id : undefined,
       isMigrateChanged: hasNewMigrate(old, next),
+      retyped: retypedPlaces(old?.shape ?? {}, next.shape),
     };
   });
-  return plans.filter(hasWork);
+  return plans.filter((plan) => hasImpact(plan) || comparesTypes(plan));
+}
+
+export function comparesTypes({ retyped = [] }: Plan): boolean {
+  return retyped.length > 0;
 }
 
 function goesBack(old: RegisteredFunction | undefined, next: RegisteredFunction): boolean {
@@ -73,7 +81,8 @@ function removalsOf(functionName: string, before: Definitions, after: Definition
   return { functionName, isRemoved: shape === undefined, removedFields, inRecords };
 }
 
-function hasWork({
+/** Whether a plan looks for more than the types of values. */
+export function hasImpact({
   isRemoved,
   removedFields,
   dueVersion,

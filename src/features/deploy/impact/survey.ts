@@ -2,7 +2,13 @@
  * Gathers the impact of other code from the primaries of the keys. Nodes take turns, and the survey
  * ends when one is lost, so code that blocks or ends a process affects only one node.
  */
-import type { CheckProgress, FindingType, Impact } from "../../../model/deploy-impact.ts";
+import type {
+  CheckProgress,
+  Finding,
+  FindingType,
+  Impact,
+  Surveyed,
+} from "../../../model/deploy-impact.ts";
 import type { LatticeError } from "../../../model/error.ts";
 import type { NodeId } from "../../../model/ids.ts";
 import { pause } from "../../../platform/pause.ts";
@@ -10,7 +16,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import { ask } from "../requests.ts";
 import type { Cursor } from "./examine-keys.ts";
 import { Findings } from "./findings.ts";
-import type { Plan } from "./plan.ts";
+import { comparesTypes, hasImpact, type Plan } from "./plan.ts";
 
 /** How much time a survey may take. Its functions share `usualMs` and `mostMs` equally. */
 export interface Effort {
@@ -30,6 +36,8 @@ export const efforts = {
 const sampleKeysMin = 1_000;
 const turnMsMax = 1_000;
 const retryMs = 500;
+/** Nodes below this protocol ignore `Plan.retyped`. */
+const typesProtocol = 14;
 
 /**
  * Carries out the plans, and yields the progress. Never throws for a node that fails.
@@ -44,27 +52,39 @@ export async function* survey(
   const share = { usualMs: usualMs / plans.length, mostMs: mostMs / plans.length, patienceMs };
   const able = nodes.filter((node) => runtime.requests.reaches(node));
   const impact: Impact[] = [];
+  const types: Impact[] = [];
   let keyCount = 0;
   for (const plan of plans) {
     const isStopped = impact.some(({ danger }) => danger !== undefined);
     const one = new FunctionSurvey(runtime, plan, share);
     for await (const count of one.run(isStopped ? [] : able))
       yield { keyCount: (keyCount += count) };
-    impact.push(one.impact);
+    const { danger: _, findings, ...examined } = one.impact;
+    if (hasImpact(plan))
+      impact.push({ ...one.impact, findings: findings.filter((each) => !isOfTypes(each)) });
+    // Keys that are out of reach are reported once: with the impact, if the function has one.
+    if (findings.some(isOfTypes) || (!hasImpact(plan) && !examined.isComplete))
+      types.push({ ...examined, findings: findings.filter(isOfTypes) });
   }
-  yield { keyCount, impact };
+  yield { keyCount, impact, ...(types.length > 0 && { types }) };
 }
 
-/** Runs a survey to its end, and returns only what deserves a warning. */
-export async function warningsOf(steps: AsyncIterable<CheckProgress>): Promise<readonly Impact[]> {
-  let all: readonly Impact[] = [];
-  for await (const { impact = [] } of steps) all = impact;
-  return all
+function isOfTypes({ type }: Finding): boolean {
+  return type === "mistyped" || type === "uncompared";
+}
+
+/** Runs a survey to its end, and returns only what deserves a warning. No list is empty. */
+export async function warningsOf(steps: AsyncIterable<CheckProgress>): Promise<Surveyed> {
+  let last: Surveyed = {};
+  for await (const step of steps) last = step;
+  const impact = (last.impact ?? [])
     .map((one) => ({ ...one, findings: one.findings.filter(({ type }) => type !== "migrated") }))
     .filter(
       ({ findings, danger, keyCount, isComplete }) =>
         findings.length > 0 || danger !== undefined || (keyCount === 0 && !isComplete),
     );
+  const types = (last.types ?? []).filter(({ findings }) => findings.length > 0);
+  return { ...(impact.length > 0 && { impact }), ...(types.length > 0 && { types }) };
 }
 
 class FunctionSurvey {
@@ -120,7 +140,7 @@ class FunctionSurvey {
   }
 
   async #ask(node: NodeId): Promise<number> {
-    const { routes, requests, self } = this.#runtime;
+    const { routes, requests, format, self } = this.#runtime;
     const isLed = ([partition]: Cursor): boolean => routes.primaryOf(partition) === node;
     const cursors = this.#cursors.filter(isLed);
     const others = this.#cursors.filter((cursor) => !isLed(cursor));
@@ -134,6 +154,14 @@ class FunctionSurvey {
     });
     if (answer === null) return 0;
     for (const finding of answer.findings) this.#findings.add(finding);
+    const isOlder = node !== self && !format.speaks(node, typesProtocol);
+    if (isOlder && comparesTypes(this.#plan) && answer.keyCount > 0)
+      this.#findings.add({
+        type: "uncompared",
+        detail: "",
+        keyCount: answer.keyCount,
+        examples: [],
+      });
     this.#cursors = [...others, ...answer.cursors];
     this.#keyCount += answer.keyCount;
     this.#danger = answer.danger;
