@@ -41,7 +41,8 @@ export interface RowRange<K = RowKey> extends RowConditions<K> {
    */
   readonly descending?: boolean | undefined;
   /**
-   * The most rows to return, up to 10,000.
+   * The most rows to return: up to 10,000, or `Infinity` for all. Always give `range` a limit: it
+   * has no cursor that would show that the default has left out rows, so the node warns of that.
    * @default 100
    */
   readonly limit?: number | undefined;

@@ -45,6 +45,8 @@ export async function answerRows(node: LatticeNode, request: AdmittedRequest): P
 
 function parameterOf(name: string, text: string): unknown {
   if (name === "descending" && text === "") return true;
+  // JSON has no Infinity. A page still ends at its own limits, and says so in `hasMore`.
+  if (name === "limit" && text === "Infinity") return Number.MAX_SAFE_INTEGER;
   try {
     return inputOf(text);
   } catch {

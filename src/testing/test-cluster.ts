@@ -300,11 +300,13 @@ export async function createTestCluster<F extends Functions>(
   const needsDisk = (own = functions as Functions): boolean =>
     dataDir ?? (acks === "durable" || isAnyDurable(functions) || isAnyDurable(own));
   const tasks = new TestTasks();
+  const onRangeWarning = printOnce();
   const cluster: SimulatedCluster = await SimulatedCluster.create({
     auth: typeof auth === "function" ? testAuth(auth, () => cluster.time) : auth,
     buggify: { runStep: tasks.runStep },
     onSplitRisk: typeof onSplitRisk === "function" ? oncePerFunction(onSplitRisk) : onSplitRisk,
     onStart: tasks.observe,
+    featureOptions: () => ({ onRangeWarning }),
     functions,
     seed,
     ...(replicas === undefined ? {} : { replicas }),
@@ -330,6 +332,16 @@ function oncePerFunction(listener: (risk: SplitRisk) => void): (risk: SplitRisk)
     if (reported.has(risk.function)) return;
     reported.add(risk.function);
     listener(risk);
+  };
+}
+
+/** Prints each warning once, however many nodes have it. */
+function printOnce(): (warning: string) => void {
+  const printed = new Set<string>();
+  return (warning) => {
+    // eslint-disable-next-line no-console -- the nodes' logs are silent, and test runners show the console
+    if (!printed.has(warning)) console.warn(`latticework: ${warning}`);
+    printed.add(warning);
   };
 }
 

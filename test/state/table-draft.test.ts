@@ -200,6 +200,24 @@ test("a turn deletes as many rows as fit in one message", () => {
   assert.equal(Math.round(draft.finish()!.delta.length / 2 ** 20), 12);
 });
 
+test("a limit of Infinity returns all rows, or fails with a limit that works", () => {
+  const entity = Entity.create("f/k");
+  const fill = (from: number, count: number, value: string) =>
+    commit(entity, ({ rows }) => {
+      for (let key = from; key < from + count; key++) rows.set(key, value);
+    });
+  fill(0, 12_000, "");
+  assert.equal(draftOf(entity).view.rows.range({ limit: Infinity }).length, 12_000);
+  for (let key = 12_000; key < 12_009; key++) fill(key, 1, "x".repeat(1_000_000));
+  const { rows } = draftOf(entity).view;
+  const tooLarge = { code: "too_large", message: /lower the limit to 10000,/ };
+  assert.throws(() => rows.range({ limit: Infinity }), tooLarge);
+  const { items, cursor } = rows.page({ limit: Infinity });
+  assert.deepEqual([items.length, typeof cursor], [12_000, "string"]);
+  for (const limit of [-Infinity, NaN, null as never])
+    assert.throws(() => rows.range({ limit }), /limit must be Infinity or a whole number/);
+});
+
 test("a bound that matches rows only by its type gets a warning, and no other does", () => {
   const pairs = [1, 2, 3].map((at) => [at, "id"]);
   const cases: [RowKey[], RowConditions, count: number, warning?: string][] = [

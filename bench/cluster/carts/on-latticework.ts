@@ -42,7 +42,7 @@ const table = defineFunction({
       for (const [index, line] of linesOf("table").entries()) state.lines.set(index, line);
     },
   },
-  queries: { show: ({ state }) => state.lines.range().map(([, line]) => line) },
+  queries: { show: ({ state }) => state.lines.range({ limit: 100 }).map(([, line]) => line) },
 });
 
 export const byClient: Subject = {

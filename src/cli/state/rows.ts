@@ -12,9 +12,10 @@ import { conditionsOf } from "../verbs/conditions.ts";
 export const run: RunVerb = async (invocation, terminal) => {
   const [target, table, conditions] = invocation.words;
   const { functionName, key } = targetOf(target);
-  const { descending, limit = Number.MAX_SAFE_INTEGER } = invocation.options;
+  const { descending, limit: word = "Infinity" } = invocation.options;
+  const limit = word === "Infinity" ? Number.MAX_SAFE_INTEGER : inputOf(String(word));
   const given: object = conditionsOf(conditions, '{"gte":100}');
-  let range = { descending, limit: inputOf(String(limit)), after: undefined as unknown, ...given };
+  let range = { descending, limit, after: undefined as unknown, ...given };
   await connected(invocation, async (client) => {
     const read = operationOf(client.get(functionName, key), rowsOperation);
     for (;;) {

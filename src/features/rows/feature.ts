@@ -2,14 +2,15 @@
 import { rowsOperation } from "../../model/readings.ts";
 import { checkStateReader } from "../../runtime/clients/state-access.ts";
 import type { TurnContext } from "../../runtime/context/turn-context.ts";
-import type { Runtime } from "../../runtime/feature.ts";
+import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
-import { boundWarnings } from "./bound-warnings.ts";
 import { readRows } from "./read-rows.ts";
+import { tableWarnings } from "./table-warnings.ts";
 
-export function rowsFeature({ registry, platform }: Runtime): Hooks {
+export function rowsFeature(runtime: Runtime, options: FeatureOptions): Hooks {
+  const { registry } = runtime;
   return {
-    ...boundWarnings(platform.logger),
+    ...tableWarnings(runtime, options),
     operations: {
       [rowsOperation]: {
         runsOn: "turn",

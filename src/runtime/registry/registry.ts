@@ -440,7 +440,11 @@ function register(
     shape: definition.state,
     isStateless: definition.isStateless,
     settings: definition.settings,
-    code: { ...codeOf(definition), isStrict: definition.settings.strict === true },
+    code: {
+      ...codeOf(definition),
+      isStrict: definition.settings.strict === true,
+      warn: (warning) => userCode.warn(name, warning),
+    },
     isReplaced: false,
     hookChoice: -1,
     definition,

@@ -109,6 +109,7 @@ export function draftOf(
     hybridTime: stamp,
     hasExpired: isEmpty,
     code,
+    handler: turn.operation.name,
     storesVersion: !isQuery,
   });
 }

@@ -9,7 +9,9 @@ import type { CopyTracker } from "./copies.ts";
 import { isPresent, type StateNode } from "../crdt/dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
 import type { Entity } from "../entity.ts";
+import type { Code } from "../envelope/code-version.ts";
 import type { Path } from "../operation.ts";
+import type { TableWarning } from "../tables/table-warning.ts";
 import { TableBudget } from "./table-budget.ts";
 
 /** The limit on an entity's encoded state, excluding tables, texts, lists and documents. */
@@ -25,8 +27,9 @@ export class Scope {
    * first reads an object, array or bytes.
    */
   copies: CopyTracker | undefined;
-  /** Whether the code that uses this scope belongs to a strict function. */
-  isStrict = false;
+  /** The user's code that uses this scope, and the name of its handler or query. */
+  code: Code | undefined = undefined;
+  handler: string | undefined = undefined;
   /** The size of this turn's changes to tables; made when first needed. */
   tableBudgetIfAny: TableBudget | undefined;
   /** Describes the first bound on a table in this turn that had the wrong type. */
@@ -51,12 +54,22 @@ export class Scope {
     this.isBlank = isBlank;
   }
 
+  /** Whether the code that uses this scope belongs to a strict function. */
+  get isStrict(): boolean {
+    return this.code?.isStrict === true;
+  }
+
+  /** Reports a doubtful read of a table. */
+  warn(type: TableWarning["type"], text: string): void {
+    if (type === "bound") this.boundWarning ??= text;
+    this.code?.warn?.({ type, text, entity: this.entity.name, handler: this.handler });
+  }
+
   /** Continues on the result of an earlier draft, whose changes count towards this turn's limits. */
   buildOn(entity: Entity, earlier: Scope): void {
     this.entity = entity;
     this.tableBudgetIfAny = earlier.tableBudgetIfAny;
     this.isWritten ||= earlier.isWritten;
-    this.boundWarning = earlier.boundWarning;
     this.#growth += earlier.growth;
   }
 

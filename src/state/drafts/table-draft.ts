@@ -5,7 +5,7 @@
  */
 import { utf8Length } from "../../codec/utf8.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import type { RowKey, RowPage, Table } from "../../definition/table.ts";
+import type { RowKey, RowPage, RowRange, Table } from "../../definition/table.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { Value } from "../../model/value.ts";
 import { seenInCell, winner, type CellEntry } from "../crdt/cell-entry.ts";
@@ -20,6 +20,8 @@ import {
   parseConditions,
   parsePage,
   parseRange,
+  rangeRowsDefault,
+  rangeRowsMax,
   type Bounds,
   type Range,
 } from "../tables/row-range.ts";
@@ -254,7 +256,7 @@ const none: Change = {
 
 function rangeTooLarge(table: string, fitCount: number): DataError {
   const rule = `one range may return ${tableLimits.rangeBytesMax / 1024 / 1024} MiB of rows`;
-  const advice = `lower the limit to ${fitCount}, and pass the last row's key as gt or lt to read on`;
+  const advice = `lower the limit to ${Math.min(fitCount, rangeRowsMax)}, and pass the last row's key as gt or lt to read on`;
   return new DataError("too_large", undefined, `${table}: ${rule}; ${advice}`);
 }
 
@@ -281,11 +283,13 @@ export class TableHandle implements Table<Value> {
     return this.#readable().has(encodeRowKey(key, this.#name));
   }
 
-  range(options?: object): [RowKey, Value][] {
+  range(options?: RowRange): [RowKey, Value][] {
     const draft = this.#readable();
     const range = parseRange(options, this.#name);
     this.#checkTypes(options, range);
-    return draft.range(range, this.#isWritable);
+    const rows = draft.range(range, this.#isWritable);
+    if (options?.limit === undefined) this.#warnOfDefaultLimit(range, rows.length);
+    return rows;
   }
 
   page(options?: object): RowPage<Value> {
@@ -333,7 +337,21 @@ export class TableHandle implements Table<Value> {
 
   #checkTypes(conditions: object | undefined, selected: Bounds): void {
     const warning = checkBoundTypes(this.#draft.current(), conditions, selected, this.#name);
-    this.#draft.place.scope.boundWarning ??= warning;
+    if (warning !== undefined) this.#draft.place.scope.warn("bound", warning);
+  }
+
+  #warnOfDefaultLimit({ from, to }: Bounds, rowCount: number): void {
+    const { scope } = this.#draft.place;
+    const table = this.#draft.current();
+    const isCut = rowCount === rangeRowsDefault && table.rank(to) - table.rank(from) > rowCount;
+    if (!isCut && !scope.isStrict) return;
+    const effect = isCut
+      ? `returned only the first ${rangeRowsDefault} rows, and left out the rest`
+      : `will return only the first ${rangeRowsDefault} rows once there are more`;
+    scope.warn(
+      isCut ? "cut" : "no-limit",
+      `${this.#name}.range() has no limit, so it ${effect}. Give it a limit, or limit: Infinity for all rows`,
+    );
   }
 
   #readable(): TableDraft {

@@ -3,7 +3,7 @@ import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { typeOf } from "../../model/shown.ts";
 import { encodeBound, encodeRowKey, highest, tableRefusal } from "./row-key.ts";
 
-const rangeRowsDefault = 100;
+export const rangeRowsDefault = 100;
 export const rangeRowsMax = 10_000;
 
 /** The encoded row keys with `from <= key < to`. `from` is never greater than `to`. */
@@ -14,6 +14,7 @@ export interface Bounds {
 
 export interface Range extends Bounds {
   readonly descending: boolean;
+  /** It may be `Infinity`. */
   readonly limit: number;
 }
 
@@ -42,8 +43,8 @@ export function parseRange(range: unknown, place: string): Range {
   const { descending = false, limit = rangeRowsDefault } = options;
   if (typeof descending !== "boolean")
     throw tableRefusal(place, "descending must be true or false");
-  if (typeof limit !== "number" || !Number.isInteger(limit) || limit < 0 || limit > rangeRowsMax) {
-    const rule = `limit must be a whole number from 0 to ${rangeRowsMax.toLocaleString("en-US")}`;
+  if (!isLimit(limit)) {
+    const rule = `limit must be Infinity or a whole number from 0 to ${rangeRowsMax.toLocaleString("en-US")}`;
     throw tableRefusal(place, `${rule}; to read on, pass the last row's key as gt or lt`);
   }
   const { from, to } = boundsOf(options, place, descending ? "lt" : "gt");
@@ -57,6 +58,11 @@ export function parsePage(page: unknown, place: string): PageRange {
     throw tableRefusal(place, `cursor must be a string, not ${typeOf(cursor)}`);
   if (range["limit"] === 0) throw tableRefusal(place, "the limit of a page must be at least 1");
   return { ...parseRange(range, place), cursor: cursor ?? "" };
+}
+
+function isLimit(limit: unknown): limit is number {
+  if (typeof limit !== "number") return false;
+  return limit === Infinity || (Number.isInteger(limit) && limit >= 0 && limit <= rangeRowsMax);
 }
 
 function checkOptions(options: unknown, known: readonly string[], place: string): Options {

@@ -52,6 +52,7 @@ test("pages return every matching row once, in both directions", async () => {
   const keys = [...numbers, "", "7", "ä&b", [1], [1, "a"], [1, "b"], [2]];
   await book.put(keys.map((key) => [key, "x"]));
   assert.deepEqual(await keysOf(""), [keys.slice(0, 100), keys.slice(100)]);
+  assert.deepEqual(await keysOf("limit=Infinity"), [keys]);
   assert.deepEqual((await keysOf("descending&limit=7")).flat(), [...keys].reverse());
   assert.deepEqual(await keysOf("gte=8&lt=40&limit=32"), [numbers.slice(8, 40)]);
   assert.deepEqual(await keysOf("gt=5&lte=8&descending=true&limit=2"), [[8, 7], [6]]);
