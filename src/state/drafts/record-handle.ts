@@ -60,7 +60,7 @@ export class RecordHandle implements RecordOf<RecordFields> {
         value,
       );
     }
-    place.scope.copies?.noteUpdate?.(place.path, changes, checked as RecordFields);
+    place.scope.copies?.noteUpdate?.(place.path, changes, checked);
   }
 
   /** Plain JavaScript has no compiler to point out this mistake. */
