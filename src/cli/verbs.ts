@@ -814,7 +814,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "state import [file]",
     group: "Operate",
-    summary: "Import exported keys or CSV into a running cluster",
+    summary: "Import exported keys, or rows in CSV or JSON, into a running cluster",
     details:
       "Keys that changed more recently in the cluster than in FILE are kept, so it is safe to repeat an import. Rejected lines do not stop the import and are reported at the end. FILE may be compressed. Use - for standard input.",
     options: [
@@ -838,19 +838,22 @@ export const verbs: readonly Verb[] = [
       },
       {
         flags: "--function <name>",
-        says: "read FILE as CSV, with a key of this function in each row",
+        says: "read FILE as rows, in CSV or JSON lines, with a key of this function in each",
       },
-      { flags: "--key <column>", says: "CSV: the column that holds the keys (default: key or id)" },
+      {
+        flags: "--key <column>",
+        says: "rows: the column that holds the keys (default: key or id)",
+      },
       {
         flags: "--column <name=type>",
-        says: "CSV: read a column as text, number, boolean, time, json or an array such as text[], or skip it; repeatable",
+        says: "rows: read a column as text, number, boolean, time, time@ZONE, json or an array such as text[], or skip it; repeatable",
         isList: true,
       },
-      { flags: "--decimal <mark>", says: "CSV: the decimal mark, . or ," },
+      { flags: "--decimal <mark>", says: "rows: the decimal mark, . or ," },
       { flags: "--null <text>", says: "CSV: the text that stands for a missing value" },
       {
         flags: "--nullable <column>",
-        says: "CSV: a missing value is null, not the field's initial value; repeatable",
+        says: "rows: a missing value is null, not the field's initial value; repeatable",
         isList: true,
       },
       {
@@ -858,18 +861,23 @@ export const verbs: readonly Verb[] = [
         says: "CSV: keep or remove the ' that protects text in spreadsheets",
       },
       {
+        flags: "--backslashes <how>",
+        says: "JSON rows: single, as psql -At prints them, or doubled, as COPY writes them",
+      },
+      {
         flags: "--encoding <name>",
-        says: "CSV: an encoding such as windows-1252 (default: UTF-8 or UTF-16)",
+        says: "rows: an encoding such as windows-1252 (default: UTF-8 or UTF-16)",
       },
       {
         flags: "--yes",
-        says: "do not ask before --prune deletes keys, or --replace empties fields that a CSV file lacks",
+        says: "do not ask before --prune deletes keys, or --replace empties fields that have no column",
       },
     ],
     examples: [
       ["state import all.ndjson --dry-run", "preview the import"],
       ["state import all.ndjson --node ws://10.0.0.7:7400", "into another cluster"],
       ["state import users.csv --function user --key email", "from a spreadsheet or database"],
+      ["state import links.ndjson --function link --column created=time@UTC", "from row_to_json"],
     ],
     load: () => import("./state/import.ts"),
   },

@@ -4,7 +4,7 @@ import { Progress } from "../progress.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import { lineBytesMax, linesOf } from "./text-lines.ts";
-import { LineWriter, type Line, type LineWriterOptions } from "./write-lines.ts";
+import { LineWriter, type Line, type LineWriterOptions, type Remark } from "./write-lines.ts";
 
 export interface CopyingIn extends LineWriterOptions {
   /** The file to read, or "-" for standard input. */
@@ -31,38 +31,36 @@ export interface Batch {
 
 export interface ReadLine extends Line {
   /** Why the line cannot be sent to a node. */
-  readonly problem?: string;
+  readonly problems?: readonly Remark[];
+  readonly warnings?: readonly Remark[];
 }
 
 /**
  * Writes a file's lines into the cluster, and returns how many were written or already up to date.
  */
 export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "written" | "same">> {
-  const {
-    path,
-    terminal,
-    refused,
-    bytes,
-    batches = jsonLinesOf(copying),
-    admits = () => true,
-  } = copying;
+  const { path, terminal, bytes, batches = jsonLinesOf(copying) } = copying;
   const size = bytes ?? (await sizeOf(path));
   const writer = new LineWriter(copying);
   const progress = new Progress(terminal);
   let lineCount = 0;
   for await (const { lines: read, bytesRead, label = copying.label } of batches) {
-    const lines: Line[] = [];
-    for (const line of read) {
-      if (line.problem !== undefined)
-        refused(line, { code: "invalid_argument", message: line.problem });
-      else if (admits(line)) lines.push(line);
-    }
+    const lines = read.filter((line) => isToBeSent(line, copying));
     await writer.write(lines);
     lineCount += lines.length;
     progress.show(lineCount, size && bytesRead / size, label);
   }
   await writer.end();
   return writer;
+}
+
+/** Reports what is wrong or doubtful about a line, and returns whether the nodes get it. */
+function isToBeSent(line: ReadLine, { refused, warned, admits }: CopyingIn): boolean {
+  const { problems: remarks, warnings = [] } = line;
+  if (warnings.length > 0) warned?.(line, warnings);
+  if (remarks === undefined) return admits?.(line) ?? true;
+  refused(line, { code: "invalid_argument", message: remarks[0]!.message, remarks });
+  return false;
 }
 
 async function* jsonLinesOf({ path, bytes, edit = cleaned }: CopyingIn): AsyncGenerator<Batch> {
@@ -73,16 +71,21 @@ async function* jsonLinesOf({ path, bytes, edit = cleaned }: CopyingIn): AsyncGe
         number: first + at,
         ...(text === undefined ? noText : { text: edit(text) }),
       }))
-      .filter(({ text, problem }) => text !== "" || problem !== undefined);
+      .filter(({ text, problems }) => text !== "" || problems !== undefined);
     if (!isChecked) checkBeginning(path, lines);
     isChecked ||= lines.length > 0;
     yield { lines, bytesRead };
   }
 }
 
-const noText = {
+/** Stands for a line that `linesOf` could not decode. */
+export const noText = {
   text: "",
-  problem: `not valid UTF-8: save the file as UTF-8, with lines of at most ${lineBytesMax / 2 ** 20} MiB`,
+  problems: [
+    {
+      message: `not valid UTF-8: save the file as UTF-8, with lines of at most ${lineBytesMax / 2 ** 20} MiB`,
+    },
+  ],
 };
 
 /** Strips the brackets and commas of a JSON array that has one item per line. */
@@ -99,6 +102,13 @@ function checkBeginning(path: string, lines: readonly Line[]): void {
       `${path}, line ${lines[0].number}: this record spans several lines; ${way}`,
     );
   }
+  if (
+    /^\[?\{\s*"/.test(lines[0]?.text ?? "") &&
+    !lines.some(({ text }) => /"function"\s*:/.test(text))
+  )
+    throw new UsageError(
+      `the lines of ${path} name no function: if they are a table's rows, add --function NAME --key COLUMN`,
+    );
   const hasJson = lines.some(({ text }) => text.includes('"function":') || /^[[{]/.test(text));
   if (!hasJson && lines.length > 1 && lines.some(({ text }) => /[,;|\t]/.test(text)))
     throw new UsageError(

@@ -2,9 +2,9 @@
 import { existsSync, statSync } from "node:fs";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation } from "../verb.ts";
-import type { CsvFlags } from "./csv/csv-file.ts";
+import type { RowFlags } from "./tabular/row-flags.ts";
 
-export interface ImportFlags extends Partial<CsvFlags> {
+export interface ImportFlags extends Partial<RowFlags> {
   readonly path: string;
   readonly dryRun?: boolean;
   readonly strict?: boolean;
@@ -16,13 +16,14 @@ export interface ImportFlags extends Partial<CsvFlags> {
   readonly yes?: boolean;
 }
 
-const csvOnly = [
+const rowsOnly = [
   "key",
   "column",
   "decimal",
   "null",
   "nullable",
   "apostrophes",
+  "backslashes",
   "encoding",
 ] as const;
 
@@ -39,9 +40,9 @@ export function importFlagsOf({ options, words: [path] }: Invocation): ImportFla
   if (path !== "-" && !existsSync(path)) throw new UsageError(`there is no file ${path}`);
   if (rejects !== undefined && isSameFile(path, rejects))
     throw new UsageError("--rejects would overwrite the file to import: name another");
-  const stray = csvOnly.find((name) => flags[name] !== undefined);
+  const stray = rowsOnly.find((name) => flags[name] !== undefined);
   if (stray !== undefined && flags.function === undefined)
-    throw new UsageError(`--${stray} is for CSV, which also needs --function NAME`);
+    throw new UsageError(`--${stray} is for the rows of a table, which also need --function NAME`);
   return { ...flags, path };
 }
 
@@ -54,7 +55,7 @@ function isSameFile(...paths: readonly string[]): boolean {
 export function wordsOf(flags: ImportFlags): readonly string[] {
   const names = [
     "function",
-    ...csvOnly,
+    ...rowsOnly,
     "fromVersion",
     "rejects",
     "strict",

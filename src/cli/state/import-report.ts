@@ -1,5 +1,6 @@
 /** Decides what becomes of an import's doubtful and rejected lines, and reports them at the end. */
 import { openSync, writeSync } from "node:fs";
+import { printable } from "../../views/wording.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import { keysOf } from "./copy-out.ts";
@@ -7,10 +8,16 @@ import type { ImportFlags } from "./import-flags.ts";
 import type { Pruned } from "./prune.ts";
 import { Causes, Refusals } from "./refusals.ts";
 import { RepeatedKeys } from "./repeated-keys.ts";
-import type { Line, LineWriter, Problem } from "./write-lines.ts";
+import { isCopyAmbiguous } from "./tabular/backslashes.ts";
+import type { Line, LineWriter, Problem, Remark } from "./write-lines.ts";
 
 const takenAdvice =
   "If unique values have moved between keys, free them with a handler that calls ctx.claim(name, null), then import again with --replace.";
+
+const copyWarning =
+  "doubled backslashes are read as JSON defines them; if PostgreSQL's COPY wrote this file, it has added them: print the lines with psql -At instead";
+/** Longer lines are left to the nodes, because parsing them here too would take too much time and memory. */
+const parsedLengthMax = 16 * 1024 * 1024;
 
 export class ImportReport {
   sentCount = 0;
@@ -20,6 +27,8 @@ export class ImportReport {
   readonly #warnings = new Causes();
   readonly #repeated = new RepeatedKeys();
   #skippedCount = 0;
+  /** The function of the first line that neither comes from an export nor lists unique values. */
+  #unclaimed: string | undefined;
   readonly #reject: (text: string) => void;
 
   /** @param header the header of a CSV file, with which the file of rejected rows begins too */
@@ -38,21 +47,29 @@ export class ImportReport {
   }
 
   readonly admits = (line: Line): boolean => {
-    const repetition = this.#repeated.note(line);
-    if (repetition !== undefined) {
-      const message = `line ${repetition.firstLine} has the same key`;
-      if (!repetition.isDated) {
+    const entry = line.text.length > parsedLengthMax ? {} : parsed(line.text);
+    // Exports say when a key changed, by which the nodes decide between two lines for one key.
+    const isExported = Boolean(entry["changedAt"] ?? entry["image"]);
+    const firstLine = this.#repeated.note(line.number, entry);
+    if (firstLine !== undefined) {
+      const message = `line ${firstLine} has the same key`;
+      if (!isExported) {
         this.#skip(line, `${message}, so this one is skipped`);
         return false;
       }
-      this.warned(line, `${message}, and only one of them stays`);
+      this.warned(line, [{ message: `${message}, and only one of them stays` }]);
+    }
+    if (!isExported && typeof entry["function"] === "string") {
+      if (entry["claims"] === undefined) this.#unclaimed ??= entry["function"];
+      if (line.original === undefined && isCopyAmbiguous(line.text))
+        this.warned(line, [{ message: copyWarning }]);
     }
     this.sentCount += 1;
     return true;
   };
 
-  readonly warned = ({ number }: Line, message: string): void => {
-    this.#warnings.add(number, { message });
+  readonly warned = ({ number }: Line, remarks: readonly Remark[]): void => {
+    this.#warnings.add(number, remarks);
   };
 
   readonly refused = (line: Line, problem: Problem | undefined): void => {
@@ -78,6 +95,11 @@ export class ImportReport {
     if (this.sentCount + failed === 0)
       terminal.comment(`${terminal.paint("yellow", "●")} the file has no keys`);
     this.tellLines(terminal);
+    if (written > 0 && this.#unclaimed !== undefined)
+      terminal.comment(
+        "Newly imported keys hold no unique values yet. If your code uses ctx.claim, run a handler that " +
+          `claims them on every key: latticework each ${printable(this.#unclaimed)} HANDLER`,
+      );
   }
 
   tellLines(terminal: Terminal): void {
@@ -87,13 +109,22 @@ export class ImportReport {
       terminal.comment(takenAdvice);
   }
 
-  /** Skips a repeated key. In CSV that is an error, because the key column is probably the wrong one. */
+  /** Skips a repeated key. In a table's rows that is an error, because the key column is probably the wrong one. */
   #skip(line: Line, message: string): void {
     if (this.#flags.function !== undefined)
       return this.refused(line, { code: "invalid_argument", message });
     this.#skippedCount += 1;
-    this.warned(line, message);
+    this.warned(line, [{ message }]);
     this.#reject(line.text);
+  }
+}
+
+function parsed(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return (JSON.parse(text) ?? {}) as Record<string, unknown>;
+  } catch {
+    // The node says what is wrong with it.
+    return {};
   }
 }
 

@@ -14,10 +14,10 @@ import type { RunVerb } from "../verb.ts";
 import { beginGeneration } from "./begin-generation.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
-import { openCsv, type CsvFile } from "./csv/csv-file.ts";
 import { importFlagsOf, wordsOf, type ImportFlags } from "./import-flags.ts";
 import { ImportReport } from "./import-report.ts";
 import { prune } from "./prune.ts";
+import { openRows, type RowsFile } from "./tabular/rows-file.ts";
 import type { Answer } from "./write-lines.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
@@ -26,14 +26,23 @@ export const run: RunVerb = async (invocation, terminal) => {
   const nodes = givenNode(invocation);
   const cluster = await Cluster.reach(invocation);
   const versions = await versionsOf(given, cluster);
-  const csv = await csvOf(given, cluster, terminal);
+  const rows = await rowsOf(given, cluster, terminal);
   const flags = await withReplaceTime(given, cluster, terminal);
   const page = pageOf(flags, versions);
-  const report = new ImportReport(flags, csv?.header.text);
+  const report = new ImportReport(flags, rows?.header?.text);
   if (flags.prune === true) report.pruned = await prune(flags, cluster, terminal);
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { admits, refused, warned } = report;
-  const copying = { path, terminal, cluster, page, batches: csv?.batches, admits, refused, warned };
+  const copying = {
+    path,
+    terminal,
+    cluster,
+    page,
+    batches: rows?.batches,
+    admits,
+    refused,
+    warned,
+  };
   const retriesTaken = flags.strict !== true;
   const counts = await unlessInterrupted(copyIn({ ...copying, retriesTaken }), () => {
     if (dryRun || report.sentCount === 0) return;
@@ -44,32 +53,32 @@ export const run: RunVerb = async (invocation, terminal) => {
     );
   });
   report.tell(counts, terminal);
-  if (csv !== undefined) explainRows(csv, report.laterCount, terminal);
-  const real = wordsOf(confirmed(given, csv));
+  if (rows !== undefined) explainRows(rows, report.laterCount, terminal);
+  const real = wordsOf(confirmed(given, rows));
   terminal.next([...(dryRun && !report.hasFailures ? real : ["status"]), ...nodes]);
   return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
 
 /** Adds `--yes` if the import would ask for it, since its dry run has shown the warning. */
-function confirmed(flags: ImportFlags, csv: CsvFile | undefined): ImportFlags {
-  const asks = flags.replace !== undefined && csv !== undefined && csv.missingFields.length > 0;
+function confirmed(flags: ImportFlags, rows: RowsFile | undefined): ImportFlags {
+  const asks = flags.replace !== undefined && rows !== undefined && rows.missingFields.length > 0;
   return asks ? { ...flags, yes: true } : flags;
 }
 
-/** Says what follows from the things that CSV cannot express. */
-function explainRows({ defaultedFields }: CsvFile, laterCount: number, terminal: Terminal): void {
+/** Says what follows from the things that rows cannot express. */
+function explainRows({ defaultedFields }: RowsFile, laterCount: number, terminal: Terminal): void {
   if (laterCount > 0)
     terminal.comment("Rows have no time, so every key that exists counts as newer.");
   if (defaultedFields.size === 0) return;
   const names = [...defaultedFields].join(", ");
   terminal.comment(
-    `In these fields, an empty cell stands for the initial value, not for null: ${names}. To import null, add --nullable NAME.`,
+    `In these fields, a missing value stands for the initial value, not for null: ${names}. To import null, add --nullable NAME.`,
   );
 }
 
 /** Has a node check the stated versions, and fix them, so that a deploy cannot change their meaning. */
 async function versionsOf(flags: ImportFlags, cluster: Cluster): Promise<readonly string[]> {
-  // CSV is converted for the running code.
+  // Rows are converted for the running code.
   const stated = [
     ...(flags.function === undefined ? [] : ["current"]),
     ...(flags.fromVersion ?? []),
@@ -86,27 +95,27 @@ interface Pinned {
   readonly fromVersion?: readonly string[];
 }
 
-/** Opens the file as CSV, if `--function` asks for that. */
-async function csvOf(
+/** Opens the file as the rows of a table, if `--function` asks for that. */
+async function rowsOf(
   flags: ImportFlags,
   cluster: Cluster,
   terminal: Terminal,
-): Promise<CsvFile | undefined> {
+): Promise<RowsFile | undefined> {
   const { function: name, path, fromVersion } = flags;
   if (name === undefined) return undefined;
   const page = `fields/${encodeURIComponent(name)}`;
   const types = await cluster.nextOfNewest().get<FieldTypes>(page);
-  const csv = await openCsv(path, types, { ...flags, function: name }, (note) =>
+  const rows = await openRows(path, types, { ...flags, function: name }, (note) =>
     terminal.comment(printable(note)),
   );
-  if (csv.header.line > 1)
-    terminal.comment(`The header is line ${csv.header.line}; what is above it is skipped.`);
+  if (rows.header !== undefined && rows.header.line > 1)
+    terminal.comment(`The header is line ${rows.header.line}; what is above it is skipped.`);
   if (types.migrates && fromVersion === undefined)
     terminal.comment(
       "The rows count as the running version. If they have an older layout, import them with --from-version, and --replace for keys that exist.",
     );
-  if (flags.replace !== undefined) await confirmEmptying(csv.missingFields, flags, terminal);
-  return csv;
+  if (flags.replace !== undefined) await confirmEmptying(rows.missingFields, flags, terminal);
+  return rows;
 }
 
 async function confirmEmptying(
@@ -144,7 +153,7 @@ async function withReplaceTime(
 
 function pageOf(flags: ImportFlags, versions: readonly string[]): string {
   const { dryRun, timers, replace } = flags;
-  // CSV says nothing of timers.
+  // Rows say nothing of timers.
   const query = new URLSearchParams(flags.function === undefined ? "" : "no-timers");
   if (dryRun === true) query.set("dry-run", "");
   if (timers === false) query.set("no-timers", "");

@@ -2,9 +2,9 @@
 import { printable } from "../../views/wording.ts";
 import type { Terminal } from "../terminal.ts";
 import { keysOf } from "./copy-out.ts";
-import type { Line, Problem } from "./write-lines.ts";
+import type { Line, Problem, Remark } from "./write-lines.ts";
 
-/** The maximum number of distinct causes that are reported individually. */
+/** The maximum number of distinct causes that are reported individually, apart from those with a topic. */
 const causesMax = 20;
 const linesShown = 5;
 
@@ -19,30 +19,40 @@ interface Cause extends Partial<Problem> {
 export class Causes {
   count = 0;
   readonly #byMessage = new Map<string, Cause>();
+  readonly #byTopic = new Map<string, Cause>();
+  #untoldCount = 0;
 
-  add(line: number, cause: Pick<Cause, "code" | "message">): void {
+  add(line: number, remarks: readonly Remark[], code?: string): void {
     this.count += 1;
-    const known = this.#byMessage.get(cause.message);
-    if (known !== undefined) {
-      known.count += 1;
-      known.line = Math.min(known.line, line);
-    } else if (this.#byMessage.size < causesMax)
-      this.#byMessage.set(cause.message, { ...cause, line, count: 1 });
+    const counted = new Set<Cause>();
+    for (const { message, topic } of remarks) {
+      const causes = topic === undefined ? this.#byMessage : this.#byTopic;
+      const name = topic ?? message;
+      if (!causes.has(name) && (topic !== undefined || causes.size < causesMax))
+        causes.set(name, { ...(code !== undefined && { code }), message, line, count: 0 });
+      const cause = causes.get(name);
+      if (cause !== undefined) counted.add(cause);
+    }
+    for (const cause of counted) {
+      cause.count += 1;
+      cause.line = Math.min(cause.line, line);
+    }
+    if (counted.size === 0) this.#untoldCount += 1;
   }
 
   get all(): readonly Cause[] {
-    return [...this.#byMessage.values()].sort((a, b) => a.line - b.line);
+    return [...this.#byMessage.values(), ...this.#byTopic.values()].sort((a, b) => a.line - b.line);
   }
 
   tell(terminal: Terminal, mark: string): void {
-    let untold = this.count;
     for (const { line, count, message } of this.all) {
       const more = count === 1 ? "" : ` and ${(count - 1).toLocaleString("en-US")} more`;
       terminal.comment(`${mark} line ${line}${more}: ${printable(message)}`);
-      untold -= count;
     }
-    if (untold > 0)
-      terminal.comment(`  and ${untold.toLocaleString("en-US")} lines with other causes`);
+    if (this.#untoldCount > 0)
+      terminal.comment(
+        `  and ${this.#untoldCount.toLocaleString("en-US")} lines with other causes`,
+      );
   }
 }
 
@@ -56,7 +66,8 @@ export class Refusals {
     if (problem === undefined) {
       this.laterCount += 1;
       if (this.laterLines.length < linesShown) this.laterLines.push(number);
-    } else this.#failed.add(number, { code: problem.code, message: problem.message });
+    } else
+      this.#failed.add(number, problem.remarks ?? [{ message: problem.message }], problem.code);
   }
 
   get failedCount(): number {

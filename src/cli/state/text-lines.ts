@@ -20,6 +20,20 @@ export interface Lines {
   readonly bytesRead: number;
 }
 
+/** An open file. */
+interface TextFile {
+  /** The file as UTF-8. Iterating throws a `UsageError` if it cannot be read. */
+  readonly chunks: AsyncGenerator<Buffer>;
+  readonly bytesRead: number;
+}
+
+/** A file whose beginning has been read. Its `chunks` are `head` and then `rest`. */
+export interface HeadedText extends TextFile {
+  readonly head: Buffer;
+  readonly rest: AsyncGenerator<Buffer>;
+}
+
+const headBytesMin = 64 * 1024;
 const chunkBytes = 256 * 1024;
 /** The longest line that is read. Even the largest key in a backup takes less. */
 export const lineBytesMax = 500 * 1024 * 1024;
@@ -36,8 +50,12 @@ const lineEnds = /\r\n|\n|\r/;
  * @param bytesMax how much of the file to read
  * @throws UsageError if the file cannot be read
  */
-export async function* linesOf(path: string, bytesMax = Infinity): AsyncGenerator<Lines> {
-  const file = openText(path, { bytesMax });
+export function linesOf(path: string, bytesMax = Infinity): AsyncGenerator<Lines> {
+  return linesIn(openText(path, { bytesMax }));
+}
+
+/** Reads an open file in batches of lines. */
+export async function* linesIn(file: TextFile): AsyncGenerator<Lines> {
   let first = 1;
   let rest: readonly Buffer[] = [];
   let restBytes = 0;
@@ -64,11 +82,8 @@ interface TextOptions {
   readonly encoding?: string | undefined;
 }
 
-/** Opens a file as chunks of UTF-8. Iterating them throws a `UsageError` if it cannot be read. */
-export function openText(
-  path: string,
-  { bytesMax = Infinity, encoding }: TextOptions,
-): { readonly chunks: AsyncGenerator<Buffer>; readonly bytesRead: number } {
+/** @param path the file, or "-" for standard input */
+export function openText(path: string, { bytesMax = Infinity, encoding }: TextOptions): TextFile {
   async function* counted(): AsyncGenerator<Buffer> {
     if (bytesMax === 0) return;
     const part = { highWaterMark: chunkBytes, end: bytesMax - 1 };
@@ -87,6 +102,29 @@ export function openText(
   }
   const file = { chunks: chunks(), bytesRead: 0 };
   return file;
+}
+
+/** Reads enough of a file to tell its format. Standard input could not be opened a second time. */
+export async function readHead(file: TextFile): Promise<HeadedText> {
+  const rest = file.chunks;
+  let head = Buffer.alloc(0);
+  while (head.length < headBytesMin) {
+    const next = await rest.next();
+    if (next.done === true) break;
+    head = Buffer.concat([head, next.value]);
+  }
+  async function* chunks(): AsyncGenerator<Buffer> {
+    yield head;
+    yield* rest;
+  }
+  return {
+    head,
+    rest,
+    chunks: chunks(),
+    get bytesRead() {
+      return file.bytesRead;
+    },
+  };
 }
 
 /**

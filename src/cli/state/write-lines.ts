@@ -19,6 +19,18 @@ export interface Answer {
 export interface Problem {
   readonly code: string;
   readonly message: string;
+  /** All that is wrong with a line that the command itself has rejected. `message` is the first. */
+  readonly remarks?: readonly Remark[];
+}
+
+/** What is wrong or doubtful about a line. */
+export interface Remark {
+  readonly message: string;
+  /**
+   * Remarks with the same topic count as one cause, which the first of them describes. A file has only
+   * a few topics for each of its columns.
+   */
+  readonly topic?: string;
 }
 
 export interface Line {
@@ -37,8 +49,8 @@ export interface LineWriterOptions {
    * change.
    */
   readonly refused: (line: Line, problem: Problem | undefined) => void;
-  /** Called for each warning about a line that was written. */
-  readonly warned?: (line: Line, message: string) => void;
+  /** Called with warnings about a line, which do not keep it from being written. */
+  readonly warned?: (line: Line, remarks: readonly Remark[]) => void;
   /** Whether lines whose unique values are taken are retried at the end, when those may be free. */
   readonly retriesTaken?: boolean;
 }
@@ -151,7 +163,7 @@ export class LineWriter {
     this.written += answer.written;
     this.same += answer.same;
     for (const { message, lines } of answer.warnings ?? [])
-      for (const place of lines) warned?.(lineAt(place), message);
+      for (const place of lines) warned?.(lineAt(place), [{ message }]);
     for (const place of answer.later) refused(lineAt(place), undefined);
     const blocked: Blocked[] = [];
     for (const problem of answer.failed) {

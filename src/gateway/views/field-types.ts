@@ -1,4 +1,4 @@
-/** Describes a function's fields, so that the command line can convert CSV for them. */
+/** Describes a function's fields, so that the command line can convert the rows of a table for them. */
 import { crdt, type KindName, type RegisterKind } from "../../definition/kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { initialFields } from "../../state/crdt/plain-node.ts";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { valueOf } from "../../../src/cli/state/csv/cells.ts";
-import { postgresArrayIn } from "../../../src/cli/state/csv/postgres-array.ts";
+import { valueOf } from "../../../src/cli/state/tabular/cells.ts";
+import { postgresArrayIn } from "../../../src/cli/state/tabular/postgres-array.ts";
 import { readerOf, sample, user } from "./read-rows.ts";
 
 const arrays = ["tags", "scores", "flags", "times", "items"];
@@ -35,7 +35,7 @@ test("items that may be texts or not need a stated type, and JSON stays JSON", a
   const tagsOf = async (cell: string, ...column: string[]) =>
     (await read(`key;tags\na;${cell}`, { column }))[0];
   for (const cell of ["{1,2}", "{t,NULL}", '"{""[1]""}"'])
-    assert.match((await tagsOf(cell)) as string, /NAME=text\[\]/);
+    assert.match((await tagsOf(cell)) as string, /tags=text\[\]/);
   assert.match((await tagsOf("{a,b")) as string, /is not JSON/);
   assert.deepEqual(await tagsOf("{1,2}", "tags=text[]"), user("a", { tags: ["1", "2"] }));
   assert.deepEqual(await tagsOf("{1,007}"), user("a", { tags: ["1", "007"] }));

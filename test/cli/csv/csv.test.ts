@@ -9,7 +9,7 @@ import fc from "fast-check";
 import { crdt, defineFunction } from "latticework";
 import { startNode } from "latticework/node";
 import { csvOf } from "../../../src/cli/csv.ts";
-import { valueOf } from "../../../src/cli/state/csv/cells.ts";
+import { valueOf } from "../../../src/cli/state/tabular/cells.ts";
 import { resultCells } from "../../../src/views/result-rows.ts";
 import { runCli } from "../cli-process.ts";
 import { readerOf, sample, user } from "./read-rows.ts";
@@ -73,14 +73,6 @@ test("what can be read in two ways is refused with its place, and a flag resolve
     assert.match((await read(content))[1] as string, /^line 5: column 3 /);
     assert.deepEqual((await read(content, flags))[1], user("b", { [name]: value }));
   }
-});
-
-test("a day is read as midnight UTC, but a time of day needs its zone", async () => {
-  const timeIn = async (cell: string) =>
-    (await read(`id,balance\na,${cell}`, { column: ["balance=time"] }))[0];
-  assert.deepEqual(await timeIn("2026-12-29"), user("a", { balance: Date.UTC(2026, 11, 29) }));
-  for (const cell of ["2026-12-29 10:00", "2026-02-30", "12/01/2026"])
-    assert.match((await timeIn(cell)) as string, /is not a time with its zone/);
 });
 
 test("--nullable reads a missing value as null, and only in its column", async () => {

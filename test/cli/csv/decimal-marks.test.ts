@@ -1,7 +1,7 @@
 /** What 1.234 means depends on all the rows of its own column. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Spool } from "../../../src/cli/state/csv/spool.ts";
+import { Spool } from "../../../src/cli/state/tabular/spool.ts";
 import { collect } from "../../support/collect.ts";
 import { readerOf } from "./read-rows.ts";
 

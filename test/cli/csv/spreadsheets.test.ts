@@ -53,7 +53,7 @@ test("digits that a spreadsheet has rounded are refused, unless the column's typ
   ] as const;
   for (const [name, cell, type, value] of cases) {
     const file = `key,${name}\na,${cell}`;
-    assert.match((await read(file))[0] as string, new RegExp(`rounded.*--column NAME=${type}`));
+    assert.match((await read(file))[0] as string, new RegExp(`rounded.*--column ${name}=${type}`));
     assert.deepEqual(await read(file, { column: [`${name}=${type}`] }), [
       user("a", { [name]: value }),
     ]);

@@ -2,12 +2,12 @@
  * Parses an array as PostgreSQL prints it, such as `{a,"b c",NULL}` or `{{1,2},{3,4}}`
  * (the manual of PostgreSQL, "Array Input and Output Syntax").
  */
-import type { Cell } from "./records.ts";
+import type { Cell } from "./csv-records.ts";
 
 export type ArrayItem = Cell | null | readonly ArrayItem[];
 
 /** PostgreSQL allows no more dimensions. */
-const depthMax = 6;
+export const depthMax = 6;
 /** The bounds that precede an array whose indexes do not begin at 1. */
 const bounds = /^(?:\[-?\d+:-?\d+\]){1,6}=/;
 

@@ -9,9 +9,10 @@
  * Any other such number is refused.
  */
 import { quote } from "../../../definition/checks/known-names.ts";
-import { readingsOf, type DecimalMark, type Notation } from "./cells.ts";
+import { readingsOf, type DecimalMark } from "./cells.ts";
 import type { Column } from "./columns.ts";
-import type { CsvRecord, Header } from "./records.ts";
+import type { CsvRecord, Header } from "./csv-records.ts";
+import type { Question } from "./once-settled.ts";
 
 /** What the numbers of one column show. */
 interface Tally {
@@ -23,13 +24,18 @@ interface Tally {
   doubtful?: string;
 }
 
-export class DecimalMarks {
+export class DecimalMarks implements Question<CsvRecord> {
+  readonly subject = "numbers";
+  readonly flags = "--decimal . or --decimal ,";
+  readonly #tell: (note: string) => void;
   readonly #columns: readonly Column[];
   /** The tallies of the columns of numbers, by their position. */
   readonly #tallies = new Map<number, Tally>();
   #mayHaveCommas: boolean;
 
-  constructor(columns: readonly Column[], { delimiter }: Header) {
+  /** @param tell receives what has been assumed */
+  constructor(columns: readonly Column[], { delimiter }: Header, tell: (note: string) => void) {
+    this.#tell = tell;
     this.#columns = columns;
     // Spreadsheets with a decimal comma separate cells with semicolons or tabs.
     this.#mayHaveCommas = delimiter === ";" || delimiter === "\t";
@@ -50,29 +56,29 @@ export class DecimalMarks {
     }
   }
 
-  /** How to read the doubtful numbers of a column. Call it once all rows have been added. */
-  notationOf(at: number): Pick<Notation, "likelyDecimal"> {
+  /** The mark of a column's doubtful numbers. It is final once all rows have been added. */
+  likelyMarkOf(at: number): DecimalMark | undefined {
     const tally = this.#tallies.get(at);
-    if (tally === undefined) return {};
+    if (tally === undefined) return undefined;
     const { wholeCount, doubtfulCount, only } = tally;
     const others = Math.max(wholeCount, doubtfulCount);
-    if (only[","] > others && only["."] === 0) return { likelyDecimal: "," };
+    if (only[","] > others && only["."] === 0) return ",";
     const hasPoints = only["."] >= others && only[","] === 0;
-    return hasPoints || !this.#mayHaveCommas ? { likelyDecimal: "." } : {};
+    return hasPoints || !this.#mayHaveCommas ? "." : undefined;
   }
 
   /** Tells the user how doubtful numbers are read, unless both rules speak for the point. */
-  get notes(): readonly string[] {
-    return [...this.#tallies].flatMap(([at, { doubtful, only }]) => {
-      const mark = this.notationOf(at).likelyDecimal;
-      if (doubtful === undefined || mark === undefined) return [];
-      if (only["."] > 0 && !this.#mayHaveCommas) return [];
+  end(): void {
+    for (const [at, { doubtful, only }] of this.#tallies) {
+      const mark = this.likelyMarkOf(at);
+      if (doubtful === undefined || mark === undefined) continue;
+      if (only["."] > 0 && !this.#mayHaveCommas) continue;
       const number = Number(readingsOf(doubtful).get(mark));
-      return (
+      this.#tell(
         `In the column ${quote(this.#columns[at]!.name)}, ${doubtful} is read as ${number}. ` +
-        `If that is wrong, import again with --decimal ${mark === "." ? "," : "."} and --replace.`
+          `If that is wrong, import again with --decimal ${mark === "." ? "," : "."} and --replace.`,
       );
-    });
+    }
   }
 
   #count(text: string, tally: Tally): void {

@@ -2,6 +2,7 @@
 import { Parser, type Options } from "csv-parse";
 import { parse } from "csv-parse/sync";
 import { UsageError } from "../../usage-error.ts";
+import type { HeadedText } from "../text-lines.ts";
 
 export interface Header {
   readonly line: number;
@@ -24,26 +25,18 @@ export interface Cell {
 }
 
 const headerLineMax = 50;
-const headBytesMax = 64 * 1024;
 /** Keeps a quote that is never closed from filling the memory. */
 const recordBytesMax = 16 * 1024 * 1024;
 const batchSize = 1_000;
+/** A batch also ends once its records have this many characters. */
+const batchLength = 64 * 1024;
 const lineEnds = /\r\n|\n|\r/g;
 
-/**
- * Reads up to the header, which is the first of the early lines with the most expected names.
- * @param chunks the file as UTF-8
- */
+/** Reads up to the header, which is the first of the early lines with the most expected names. */
 export async function openRecords(
-  chunks: AsyncGenerator<Buffer>,
+  { head, rest }: HeadedText,
   isExpected: (name: string) => boolean,
 ): Promise<{ header: Header; batches: AsyncGenerator<readonly CsvRecord[]> }> {
-  let head = Buffer.alloc(0);
-  while (head.length < headBytesMax) {
-    const next = await chunks.next();
-    if (next.done === true) break;
-    head = Buffer.concat([head, next.value]);
-  }
   const header = headerIn(
     new TextDecoder().decode(head).split(lineEnds, headerLineMax),
     isExpected,
@@ -52,7 +45,7 @@ export async function openRecords(
   const end = [...head.toString("latin1").matchAll(lineEnds)][header.line - 1];
   async function* body(): AsyncGenerator<Buffer> {
     if (end !== undefined) yield head.subarray(end.index + end[0].length);
-    yield* chunks;
+    yield* rest;
   }
   return { header, batches: recordsIn(body(), header) };
 }
@@ -121,7 +114,7 @@ async function* recordsIn(
   for await (const bytes of body) {
     await feed(bytes);
     while (records.length >= batchSize) yield records.splice(0, batchSize);
-    if (records.reduce((sum, { text }) => sum + text.length, 0) > headBytesMax)
+    if (records.reduce((sum, { text }) => sum + text.length, 0) > batchLength)
       yield records.splice(0);
   }
   await feed();

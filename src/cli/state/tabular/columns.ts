@@ -1,9 +1,16 @@
-/** Matches the columns of a CSV file with the key and the fields of a function. */
+/** Matches the columns of a table with the key and the fields of a function. */
 import { didYouMean, quote } from "../../../definition/checks/known-names.ts";
 import type { FieldTypes } from "../../../views/field-types.ts";
 import { UsageError } from "../../usage-error.ts";
 import { cellTypes, type CellType } from "./cells.ts";
-import type { Header } from "./records.ts";
+import type { RowFlags } from "./row-flags.ts";
+import { zoneNamed, type Zone } from "./times.ts";
+
+/** The names of a file's columns, and the line that has them. */
+interface Header {
+  readonly line: number;
+  readonly names: readonly string[];
+}
 
 export interface Column {
   readonly name: string;
@@ -12,14 +19,10 @@ export interface Column {
   readonly isNullable: boolean;
   /** What `--column` says of it. */
   readonly stated: CellType | "skip" | undefined;
+  /** The zone that `--column` names for times that have none. */
+  readonly zone: Zone | undefined;
   /** The field that the column fills. The key's column may fill one too. */
   readonly field?: { readonly name: string; readonly type: CellType };
-}
-
-export interface ColumnFlags {
-  readonly key?: string;
-  readonly column?: readonly string[];
-  readonly nullable?: readonly string[];
 }
 
 /** Finds those of `names` that `wanted` means: itself, or else all that differ only in spelling. */
@@ -69,7 +72,7 @@ export function missingIn(
   });
 }
 
-export function keyNamesOf({ key }: ColumnFlags): readonly string[] {
+export function keyNamesOf({ key }: RowFlags): readonly string[] {
   return key === undefined ? ["key", "id"] : [key];
 }
 
@@ -77,7 +80,7 @@ export function keyNamesOf({ key }: ColumnFlags): readonly string[] {
 export function columnsOf(
   header: Header,
   { fields, arrays, paths = {} }: FieldTypes,
-  flags: ColumnFlags,
+  flags: RowFlags,
 ): readonly Column[] {
   const key = keyIn(header, flags);
   const statements = new Map(flags.column?.map((statement) => parsed(statement, header)));
@@ -91,8 +94,8 @@ export function columnsOf(
       new UsageError(
         `line ${header.line}, column ${at + 1}: ${quote(name)} ${problem}; rename it, or leave it out with --column NAME=skip`,
       );
-    const stated = statements.get(name);
-    const column = { name, isKey: name === key, isNullable: nullable.has(name), stated };
+    const { stated, zone } = statements.get(name) ?? {};
+    const column = { name, isKey: name === key, isNullable: nullable.has(name), stated, zone };
     if (stated === "skip" || name === "") return column;
     const [field, other] = fieldsFor(name, Object.keys(fields), paths);
     if (field === undefined) {
@@ -103,32 +106,36 @@ export function columnsOf(
     if (other !== undefined) throw refusal(`may be the field ${field} or ${other}`);
     if (taken.some((earlier) => overlap(earlier, field)))
       throw refusal(`is the second column for ${field}`);
-    if (type === "table") throw refusal("is a table, whose rows need JSON lines");
+    if (type === "table") throw refusal("is a table, which only the lines of an export can fill");
     taken.push(field);
     const isArray = arrays?.includes(field) === true;
     return { ...column, field: { name: field, type: stated ?? (isArray ? "unknown[]" : type) } };
   });
 }
 
-function keyIn({ line, names }: Header, flags: ColumnFlags): string {
+function keyIn({ line, names }: Header, flags: RowFlags): string {
   const wanted = keyNamesOf(flags);
   const found = wanted.flatMap((name) => matching(name, names));
   if (found.length === 1) return found[0]!;
   throw new UsageError(
-    `the header needs exactly one column named ${wanted.map(quote).join(" or ")}, but line ${line} ` +
+    `the file needs exactly one column named ${wanted.map(quote).join(" or ")}, but line ${line} ` +
       `has ${names.slice(0, 20).map(quote).join(", ") || "none"}: name the keys' column with --key`,
   );
 }
 
-function parsed(statement: string, header: Header): [name: string, Column["stated"]] {
-  const [, wanted = "", word] = /^(.*)=(\w+(?:\[\])?)$/.exec(statement) ?? [];
+function parsed(
+  statement: string,
+  header: Header,
+): [name: string, Pick<Column, "stated" | "zone">] {
+  const [, wanted = "", word, zone] = /^(.*)=(\w+(?:\[\])?)(?:@(.+))?$/.exec(statement) ?? [];
   const arrayTypes = cellTypes.map((each) => `${each}[]` as const);
-  const type = [...cellTypes, ...arrayTypes, "skip" as const].find((each) => each === word);
-  if (type === undefined)
+  const stated = [...cellTypes, ...arrayTypes, "skip" as const].find((each) => each === word);
+  if (stated === undefined || (zone !== undefined && !stated.startsWith("time")))
     throw new UsageError(
-      `--column takes NAME=${cellTypes.join(", ")}, an array such as text[], or skip; got ${quote(statement)}`,
+      `--column takes NAME=${cellTypes.join(", ")}, time@ZONE, an array such as text[], or skip; got ${quote(statement)}`,
     );
-  return [columnFor("--column", wanted, header), type];
+  const name = columnFor("--column", wanted, header);
+  return [name, { stated, zone: zone === undefined ? undefined : zoneNamed(zone) }];
 }
 
 /** Finds the column that a flag names. */

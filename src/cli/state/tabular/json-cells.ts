@@ -1,0 +1,40 @@
+/** Converts a member of a row in JSON to the value of a field. */
+import {
+  jsonOf,
+  valueOf,
+  warnOfTimes,
+  type CellOptions,
+  type CellType,
+  type ItemType,
+} from "./cells.ts";
+import { partsOf } from "./json-text.ts";
+import { depthMax } from "./postgres-array.ts";
+
+/**
+ * Returns a member's value as JSON data, or `undefined` if it is `null`. Where the field has a type of
+ * its own, the member is read like a cell of CSV, so a text field gets all digits of a `bigint`.
+ * @param json the member's value, as valid JSON
+ * @throws CellError
+ */
+export function valueOfJson(json: string, type: CellType, options: CellOptions): unknown {
+  if (json === "null") return undefined;
+  const isArray = json.startsWith("[");
+  if (type === "json" || (type === "json[]" && isArray)) return jsonOf(json);
+  if (type === "unknown" || (type === "unknown[]" && isArray)) {
+    const value = jsonOf(json);
+    warnOfTimes(value, options);
+    return value;
+  }
+  if (type.endsWith("[]") && isArray) return itemsOf(json, type.slice(0, -2) as ItemType, options);
+  if (json.startsWith('"'))
+    return valueOf({ text: JSON.parse(json) as string, isQuoted: true }, type, options);
+  return valueOf({ text: json, isQuoted: true }, type, { ...options, decimal: "." });
+}
+
+function itemsOf(json: string, type: ItemType, options: CellOptions, depth = 1): unknown[] {
+  return partsOf(json).map((item) =>
+    item.startsWith("[") && depth < depthMax
+      ? itemsOf(item, type, options, depth + 1)
+      : (valueOfJson(item, type, options) ?? null),
+  );
+}
