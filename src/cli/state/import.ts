@@ -66,13 +66,13 @@ function confirmed(flags: ImportFlags, rows: RowsFile | undefined): ImportFlags 
 }
 
 /** Says what follows from the things that rows cannot express. */
-function explainRows({ defaultedFields }: RowsFile, laterCount: number, terminal: Terminal): void {
+function explainRows({ defaultedColumns }: RowsFile, laterCount: number, terminal: Terminal): void {
   if (laterCount > 0)
     terminal.comment("Rows have no time, so every key that exists counts as newer.");
-  if (defaultedFields.size === 0) return;
-  const names = [...defaultedFields].join(", ");
+  if (defaultedColumns.size === 0) return;
+  const names = printable([...defaultedColumns].join(", "));
   terminal.comment(
-    `In these fields, a missing value stands for the initial value, not for null: ${names}. To import null, add --nullable NAME.`,
+    `In these columns, a missing value stands for the initial value, not for null: ${names}. To import null, add --nullable NAME.`,
   );
 }
 

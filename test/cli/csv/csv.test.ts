@@ -62,6 +62,7 @@ test("what can be read in two ways is refused with its place, and a flag resolve
     ["balance", "1,234", { decimal: "," }, 1.234],
     ["balance", "1970-01-01 01:00:01+01", { column: ["balance=time"] }, 1000],
     ["balance", "9007199254740993", { column: ["balance=text"] }, "9007199254740993"],
+    ["balance", "0.33333333333333333333", { column: ["balance=number"] }, 1 / 3],
     ["zip", "NULL", { null: "" }, "NULL"],
     ["zip", `"'007"`, { apostrophes: "remove" }, "007"],
     ["zip", `"'90s"`, { apostrophes: "keep" }, "'90s"],

@@ -76,6 +76,8 @@ test("a bad row is named, and takes no good row with it in silence", async () =>
     assert.match(bad as string, problem);
     assert.deepEqual(rest, [user("9", { n: 9 })]);
   }
+  const [long] = await read('{"id":1,"n":9007199254740993}', { column: ["n=number"] });
+  assert.match(long as string, /would become/);
   assert.match((await read(`${good}\n{"id":1,\n${good}`))[1] as string, /^line 2: .* line 3/);
   const late = await read(
     `{"id":1,"x":"${"x".repeat(300_000)}"}\n{"id":2,"x":"${"x".repeat(300_000)}","n":1}`,

@@ -41,7 +41,8 @@ export async function openRecords(
     new TextDecoder().decode(head).split(lineEnds, headerLineMax),
     isExpected,
   );
-  if (header === undefined) throw new UsageError("the file is empty, but CSV needs a header");
+  if (header === undefined)
+    throw new UsageError("the file is empty: it has neither a header nor rows");
   const end = [...head.toString("latin1").matchAll(lineEnds)][header.line - 1];
   async function* body(): AsyncGenerator<Buffer> {
     if (end !== undefined) yield head.subarray(end.index + end[0].length);

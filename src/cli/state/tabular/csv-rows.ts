@@ -63,16 +63,16 @@ function lineOf(record: CsvRecord, { header, converter, marks, flags }: Layout):
     return rejected(record, {
       message: `the header has ${columns.length} columns, but this row has ${cells.length}; a cell that contains the separator needs quotes`,
     });
-  return converter.lineOf(record, (at, type, { zone, warn }) => {
+  return converter.lineOf(record, (at, type, options) => {
     const [cell, column] = [withoutEscapes(cells[at]!, flags), columns[at]!];
     const { text } = cell;
     if (isUndecoded(text, flags)) throw new CellError(text, "is not UTF-8", encodingAdvice);
     if (cell === cells[at]) checkUnedited(text, column);
     if (header.delimiter === "\t" && column.stated === undefined && /\\[\\nrt]/.test(text))
-      warn?.({ text, ...escapedByCopy });
+      options.warn?.({ text, ...escapedByCopy });
     const { decimal, null: nullText } = flags;
     const likelyDecimal = marks.likelyMarkOf(at);
-    return valueOf(cell, type, { zone, warn, decimal, likelyDecimal, null: nullText });
+    return valueOf(cell, type, { ...options, decimal, likelyDecimal, null: nullText });
   });
 }
 

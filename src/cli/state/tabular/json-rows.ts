@@ -155,10 +155,9 @@ function lineOf(row: Row, { converter, names, backslashes, flags }: Layout): Rea
       });
     cells.set(name, value);
   }
-  return converter.lineOf(row, (at, type, { zone, warn }) =>
+  return converter.lineOf(row, (at, type, options) =>
     valueOfJson(cells.get(converter.columns[at]!.name) ?? "null", type, {
-      zone,
-      warn,
+      ...options,
       decimal: flags.decimal,
     }),
   );

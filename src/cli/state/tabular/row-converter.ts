@@ -22,8 +22,8 @@ type CellReader = (at: number, type: CellType, options: CellOptions) => unknown;
 
 export class RowConverter {
   readonly columns: readonly Column[];
-  /** The fields that a missing value has left at an initial value other than `null`. */
-  readonly defaultedFields = new Set<string>();
+  /** The columns whose missing values have left a field at an initial value other than `null`. */
+  readonly defaultedColumns = new Set<string>();
   readonly #types: FieldTypes;
   readonly #function: string;
 
@@ -39,10 +39,11 @@ export class RowConverter {
     const problems: Remark[] = [];
     const warnings: Remark[] = [];
     for (const [at, column] of this.columns.entries()) {
-      const { name, zone } = column;
+      const { name, zone, stated } = column;
+      const mayRound = stated === "number" || stated === "number[]";
       const warn = (remark: CellRemark): void => void warnings.push(inColumn(remark, name, at));
       try {
-        fill(entry, column, (type) => read(at, type, { zone, warn }));
+        fill(entry, column, (type) => read(at, type, { zone, mayRound, warn }));
       } catch (error) {
         if (!(error instanceof CellError)) throw error;
         problems.push(inColumn(error, name, at));
@@ -53,11 +54,16 @@ export class RowConverter {
     if (problems.length === 0 && Object.values(state).every((value) => value === undefined))
       problems.push({ message: noValue });
     if (problems.length > 0) return { number: row.line, text: row.text, problems, warnings };
-    const { fields, paths } = this.#types;
-    for (const [name, value] of Object.entries(state))
-      if (value === undefined && fields[name] !== "unknown") this.defaultedFields.add(name);
-    entry.state = nested(state, paths);
+    this.#noteDefaulted(state);
+    entry.state = nested(state, this.#types.paths);
     return { number: row.line, text: JSON.stringify(entry), original: row.text, warnings };
+  }
+
+  #noteDefaulted(state: Entry["state"]): void {
+    for (const { name, field } of this.columns) {
+      if (field === undefined || state[field.name] !== undefined) continue;
+      if (this.#types.fields[field.name] !== "unknown") this.defaultedColumns.add(name);
+    }
   }
 }
 

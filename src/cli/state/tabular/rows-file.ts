@@ -16,8 +16,8 @@ export interface RowsFile {
   readonly header: { readonly line: number; readonly text: string } | undefined;
   /** The function's fields that no column fills. */
   readonly missingFields: readonly string[];
-  /** The fields that a missing value has left at an initial value other than `null`, in the rows so far. */
-  readonly defaultedFields: ReadonlySet<string>;
+  /** The columns whose missing values have left a field at an initial value other than `null`, in the rows so far. */
+  readonly defaultedColumns: ReadonlySet<string>;
   readonly batches: AsyncIterable<Batch>;
 }
 
@@ -42,6 +42,6 @@ export async function openRows(
   const { header, converter, batches } = isJson
     ? { header: undefined, ...(await openJsonRows(file, types, flags, tell)) }
     : await openCsvRows(file, types, flags, tell);
-  const { columns, defaultedFields } = converter;
-  return { header, missingFields: missingIn(columns, types), defaultedFields, batches };
+  const { columns, defaultedColumns } = converter;
+  return { header, missingFields: missingIn(columns, types), defaultedColumns, batches };
 }
