@@ -36,7 +36,7 @@ function settings(options: readonly VerbOption[]): readonly VerbOption[] {
 const keyPrefix: VerbOption = { flags: "--prefix <text>", says: "only keys that start with this" };
 const countOnly: VerbOption = { flags: "--dry-run", says: "count the keys, and change nothing" };
 const keyRate: VerbOption = { flags: "--rate <keys>", says: "maximum number of keys per second" };
-const conditionsHelp = `CONDITIONS is a JSON object with a value or a range for each name, such as '{"customer":"ann","amount":{"gte":100}}'. A condition can also be {"in":["ann","bob"]}, {"ne":"ann"}, {"all":["a","b"]} for an array, or {"words":"red sho"} for indexed words.`;
+const conditionsHelp = `CONDITIONS is a JSON object with a value or a range for each name, such as '{"customer":"ann","amount":{"gte":100}}'. A condition can also be {"in":["ann","bob"]}, {"notIn":["ann","bob"]}, {"ne":"ann"}, {"contains":"shop"} for a part of a text in any case, {"all":["a","b"]} for an array, or {"words":"red sho"} for indexed words.`;
 const queryInput = { flags: "--input <json>", says: "input for the query" };
 
 export const verbs: readonly Verb[] = [

@@ -48,11 +48,12 @@ export function failureError(call: FailedCall, failure: FailureMessage): Lattice
   return new LatticeError(errorCodeOf(failure.code, call.isQuery), named, details);
 }
 
-/** Returns advice to append if a node of 0.3.0 refuses a search, whose form it may not know. */
+/** Returns advice to append if an older node refuses a search, whose form it may not know. */
 export function searchAdvice(operation: string, code: string, protocol: number): string {
-  return operation === searchOperation && code === "invalid_argument" && protocol < 11
+  if (operation !== searchOperation || code !== "invalid_argument" || protocol >= 14) return "";
+  return protocol < 11
     ? " (for in, ne, offset, page and queryMany, upgrade every node, then run `latticework upgrade finish`)"
-    : "";
+    : " (for contains and notIn, upgrade every node)";
 }
 
 /** Builds the error for a call that reached no node, or whose link was lost. */

@@ -30,6 +30,11 @@ interface Search {
   readonly options: CallOptions;
 }
 
+/** Where a search that is being read notes the keys that it leaves out. */
+interface Told {
+  leftOut?: LeftOut | undefined;
+}
+
 /** @param bound returns the `call` for all the requests of one loop or one `queryMany` */
 export function searcherOf<F, I extends boolean = false>(
   { call, watch }: Pick<HandleCallee, "call" | "watch">,
@@ -52,29 +57,38 @@ export function searcherOf<F, I extends boolean = false>(
       { watch: live(search) },
     );
 
-  const all = (
-    search: Search,
-    told: { leftOut?: LeftOut | undefined } = {},
-  ): AsyncIterable<unknown> => ({
+  const all = (search: Search, told: Told = {}): AsyncIterable<unknown> => ({
     async *[Symbol.asyncIterator]() {
       const ask = asker();
-      let { options } = search.input;
+      let rest: Search | undefined = search;
       told.leftOut = undefined;
-      for (let next: Promise<unknown> | undefined = ask(search); next !== undefined;) {
-        const { items, hasMore, leftOut } = (await next) as SearchPage<unknown>;
-        told.leftOut ??= leftOut;
-        const limit = options.limit === undefined ? undefined : options.limit - items.length;
-        options = hasMore ? { ...resumed(options, items.at(-1)), limit } : options;
+      for (let next: Promise<unknown> | undefined = ask(search); rest !== undefined;) {
+        const page = (await next) as SearchPage<unknown>;
+        told.leftOut ??= page.leftOut;
+        rest = behind(rest, page);
         // The nodes work on the next page while this one is read; a reader who leaves never awaits it.
-        next =
-          hasMore && limit !== 0
-            ? ask({ ...search, input: { ...search.input, options } })
-            : undefined;
+        next = rest && ask(rest);
         next?.catch(() => undefined);
-        for (const item of items) yield item;
+        for (const item of page.items) yield item;
       }
     },
   });
+
+  // This chains the promises of the calls, because those of a handler cannot crash its node if
+  // they fail unawaited, whereas that of an `async` function could.
+  const collected = (search: Search, told: Told): Promise<unknown[]> => {
+    const ask = asker();
+    const items: unknown[] = [];
+    const readOn = (part: Search, leftOutBefore?: LeftOut): Promise<unknown[]> =>
+      ask(part).then((answer) => {
+        const page = answer as SearchPage<unknown>;
+        const [rest, leftOut] = [behind(part, page), leftOutBefore ?? page.leftOut];
+        items.push(...page.items);
+        told.leftOut = leftOut;
+        return rest ? readOn(rest, leftOut) : withLeftOut(items, leftOut);
+      });
+    return readOn(search);
+  };
 
   const searcher = {
     ...holdersOf(call),
@@ -83,7 +97,14 @@ export function searcherOf<F, I extends boolean = false>(
       const search = searchOf("find", name, where, options);
       const pages = live({ ...search, input: { ...search.input, takesPage: true } });
       const page = (read: unknown = {}) => pending(reading(search, "page", read));
-      const matches = { leftOut: undefined, page, watch: () => listsOf(pages()) };
+      const one = withOptions(search, { ...search.input.options, limit: 1 });
+      const matches = {
+        leftOut: undefined,
+        first: (): Promise<unknown> => collected(one, matches).then(([match]) => match),
+        toArray: (): Promise<unknown> => collected(search, matches),
+        page,
+        watch: () => listsOf(pages()),
+      };
       return Object.assign(matches, all(search, matches));
     },
     total(name: string, { where, ...options }: Options & { readonly where?: unknown } = {}) {
@@ -102,6 +123,23 @@ export function searcherOf<F, I extends boolean = false>(
     },
   };
   return searcher as unknown as Searcher<F, I>;
+}
+
+/** Returns the search for what follows one of its pages, or `undefined` if that was the last. */
+function behind(search: Search, { items, hasMore }: SearchPage<unknown>): Search | undefined {
+  const { options } = search.input;
+  const limit = options.limit === undefined ? undefined : options.limit - items.length;
+  if (!hasMore || limit === 0) return undefined;
+  return withOptions(search, { ...resumed(options, items.at(-1)), limit });
+}
+
+function withOptions(search: Search, options: SearchInput["options"]): Search {
+  return { ...search, input: { ...search.input, options } };
+}
+
+/** The property is not enumerable, so the list remains a plain value. */
+function withLeftOut(list: unknown[], leftOut: LeftOut | undefined): unknown[] {
+  return Object.defineProperty(list, "leftOut", { value: leftOut });
 }
 
 /** Returns the options that continue a search behind its last item, which is a key or a match. */
@@ -155,8 +193,7 @@ function listsOf(results: Watch<unknown>): Watch<unknown> {
           const result = await iterator.next();
           if (result.done === true || Array.isArray(result.value)) return result;
           const { items, leftOut } = result.value as SearchPage<unknown>;
-          const value = Object.defineProperty([...items], "leftOut", { value: leftOut });
-          return { done: false, value };
+          return { done: false, value: withLeftOut([...items], leftOut) };
         },
         return: () => iterator.return!(),
         [Symbol.asyncIterator]: () => lists,
@@ -190,7 +227,7 @@ function checkDefined(type: string, where: Readonly<Record<string, unknown>>): v
     if (!isRecord(wanted)) continue;
     const parts = Object.keys(wanted);
     const blanks = parts.filter((part) => wanted[part] === undefined);
-    const blank = blanks.find((part) => /^(in|ne|all)$/.test(part));
+    const blank = blanks.find((part) => /^(in|notIn|ne|all|contains)$/.test(part));
     if (blank !== undefined) throw refusal(`${name}.${blank}`);
     if (blanks.length > 0 && blanks.length === parts.length) {
       const what = `${name}.${blanks[0]} is undefined, and leaves the condition empty`;

@@ -57,6 +57,13 @@ export interface Condition<V> extends Range<Extract<V, string | number>> {
   readonly in?: readonly V[];
   /** Matches every other value, including `null`. */
   readonly ne?: V;
+  /** Matches every value that is not listed, including `null` unless the list has it. */
+  readonly notIn?: readonly V[];
+  /**
+   * Matches strings that have this text anywhere, in upper or lower case. Accents matter, and no
+   * character is a wildcard. The search may scan all keys that meet its other conditions.
+   */
+  readonly contains?: V extends string ? string : never;
   /** Matches an array that has each of these values, up to 256. An empty list matches everything. */
   readonly all?: readonly V[];
 }
@@ -193,9 +200,23 @@ export interface Total<G> {
   readonly leftOut?: LeftOut;
 }
 
-/** The lazy result of `find`. No request is sent until it is iterated or watched. */
-export interface Matches<V> extends AsyncIterable<Match<V>> {
-  /** The keys that the latest loop over these matches had to leave out, if any. */
+/** The ways to read the matches of a search without a loop. Each call searches anew. */
+export type Collectable<V> = Omittable<{
+  /**
+   * Reads only the first match, or resolves with `undefined` if there is none. Afterwards, the
+   * search's `leftOut` tells of keys that could not be searched. Fails as a loop does.
+   */
+  first(): Promise<Match<V> | undefined>;
+  /**
+   * Reads all matches, or as many as `limit` allows. If some keys could not be searched, the array
+   * has a `leftOut`, which is not sent along if a function returns the array. Fails as a loop does.
+   */
+  toArray(): Promise<Match<V>[] & { readonly leftOut?: LeftOut }>;
+}>;
+
+/** The lazy result of `find`. No request is sent until it is read or watched. */
+export interface Matches<V> extends AsyncIterable<Match<V>>, Collectable<V> {
+  /** The keys that the latest loop, `first` or `toArray` had to leave out, if any. */
   readonly leftOut?: LeftOut | undefined;
   /**
    * Yields the list of all matches, at most 10,000, and a new list whenever they change. Each list
@@ -364,7 +385,7 @@ export interface SearchPage<T> {
 
 /** The searches of `latticework/http`, which cannot be watched. */
 export interface HttpSearcher<F> extends Pick<Searcher<F>, "keys" | "queryMany" | "holderOf"> {
-  /** Finds keys by their indexed values. Loop over the matches, or await a `page()` of them. */
+  /** Finds keys by their indexed values. Loop over the matches, or await some or all of them. */
   find<N extends keyof F & string>(
     name: N,
     where: Where<IndexedValues<F[N]>>,

@@ -147,6 +147,7 @@ export type { Arguments, Result } from "../definition/calling/operation-types.ts
 export type { Fitting, LastOf, Stage } from "../definition/calling/pipe.ts";
 export type { Reply } from "../definition/calling/reply.ts";
 export type {
+  Collectable,
   Condition,
   FindOptions,
   FunctionMatches,

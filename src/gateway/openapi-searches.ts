@@ -22,6 +22,8 @@ const range = objectOf(
     prefix: text,
     in: listOf(scalar),
     ne: scalar,
+    notIn: listOf(scalar),
+    contains: { ...text, description: "A part of the string, in any case" },
     all: listOf(scalar),
   },
 );

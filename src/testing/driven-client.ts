@@ -100,6 +100,8 @@ export function drivenSearcher<F, I extends boolean = false>(
         get leftOut() {
           return matches.leftOut;
         },
+        first: () => driver.time.settled(matches.first()),
+        toArray: () => driver.time.settled(matches.toArray()),
         watch: () => drivenWatch(driver, matches.watch()),
         page: (read) => drivenPending(driver, matches.page(read)),
       };

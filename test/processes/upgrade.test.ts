@@ -28,6 +28,7 @@ describe("with the last release", { ...requires("history"), concurrency: 2 }, ()
 
     await site.replace("new", 0);
     await searches.check();
+    await searches.checkRefusals();
     const { stdout } = await site.run("new", 0, "status");
     assert.match(stdout, new RegExp(`n0 .* ${version}.*\n {2}n1 .* ${lastVersion}`));
     for (const [command, at] of [

@@ -60,6 +60,13 @@ export async function read(client: Client<typeof functions>, node: Node<typeof f
   client.find("order", { amount: 1 });
   // @ts-expect-error numbers have no prefix
   client.find("order", { top: { prefix: "1" } });
+  // @ts-expect-error numbers contain nothing
+  client.find("order", { top: { contains: "1" } });
+  // @ts-expect-error the list has another type
+  client.find("order", { top: { notIn: ["1"] } });
+  const found = client.find("order", { name: { contains: "a" }, top: { notIn: [1, null] } });
+  (await found.first())?.values.name satisfies string | undefined;
+  (await found.toArray()).leftOut?.count satisfies number | undefined;
   // @ts-expect-error texts have no sum
   await client.total("order", { sum: "name" });
   // @ts-expect-error it has no events
@@ -75,6 +82,7 @@ const post = defineFunction({
 export const report = defineFunction({
   handlers: {
     async tags(ctx) {
+      (await ctx.find(post, { tags: { contains: "a" } }).toArray())[0]!.values.count.toFixed();
       (await ctx.total(post, { by: "tags" })).groups[0]!.value satisfies string | null;
     },
   },

@@ -13,6 +13,7 @@ import {
   type FailedTaskControls,
   type Handle,
   type HandlerContext,
+  type Matches,
   type Queries,
   type QueryContext,
   type Task,
@@ -93,6 +94,11 @@ declare function states(): AsyncGenerator<never>;
 export const watched: Pick<Handle<typeof cart>, "watch"> = { watch: states };
 watched.watch().sync() satisfies Promise<boolean>;
 watched.watch().request.key satisfies string;
+
+export const matches: Matches<{ cents: number }> = {
+  [Symbol.asyncIterator]: states,
+  watch: states,
+};
 
 export const refusals: (Value | undefined)[] = [];
 export const fail: Fail = (code, _message, data) => {

@@ -52,7 +52,9 @@ export function SearchPage({ choices, functions }: PageProps) {
               '{"amount": {"gte": 100}, "customer": {"in": ["ann", "bob"]}, "status": {"ne": "paid"}}'
             }
           </code>
-          . An array also takes <code>{'{"all": ["a", "b"]}'}</code>, and indexed words take{" "}
+          . <code>{'{"notIn": ["a", "b"]}'}</code> excludes values, and{" "}
+          <code>{'{"contains": "shop"}'}</code> finds a part of a text, in any case. An array also
+          takes <code>{'{"all": ["a", "b"]}'}</code>, and indexed words take{" "}
           <code>{'{"words": "red sho"}'}</code>. Name a query to see its result for each match; its
           input is JSON too. A list of keys, such as <code>["a", "b"]</code>, takes the place of the
           search.

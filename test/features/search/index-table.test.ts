@@ -34,6 +34,19 @@ const conditions: (readonly [unknown, IndexValue[]])[] = [
   [{ in: ["y", 0, "y", "none", true] }, [true, 0, "y"]],
   [{ in: [0, 10, "x"], gt: 1 }, [10]],
   [{ in: Array.from({ length: 1_100 }, (_, number) => number) }, [0, 10]],
+  [{ notIn: [] }, values],
+  [{ notIn: ["y", 0, "y", "none", true] }, [null, false, -1, 2.5, 10, "", "x", "xy"]],
+  [{ notIn: [null, false, true, -1, 0, 10, "", "x", "xy"], ne: "y" }, [2.5]],
+  [{ notIn: [-1, 2.5, "x"], gte: 0 }, [0, 10]],
+  [
+    { notIn: Array.from({ length: 1_100 }, (_, number) => number) },
+    values.filter((value) => value !== 0 && value !== 10),
+  ],
+  [{ contains: "Y" }, ["xy", "y"]],
+  [{ contains: "" }, ["", "x", "xy", "y"]],
+  [{ contains: "y", prefix: "x" }, ["xy"]],
+  [{ contains: "x", notIn: ["x"] }, ["xy"]],
+  [{ contains: "1", in: [10, "x"] }, []],
 ];
 
 function start(table: IndexTable, search: object, scope?: Scope) {
@@ -177,6 +190,7 @@ test("long work pauses, a repeated search reads little, and views stay within th
     { type: "find", where: { list: "x" }, options: { ...page, offset: 19_000 } },
     { type: "find", where: { a: { in: [0, 1] } }, options: page },
     { type: "find", where: {}, options: { ...page, prefix: "k1" } },
+    { type: "find", where: { list: { contains: "X" } }, options: page },
     { type: "total", where: {}, options: { by: "a" } },
   ]) {
     assert.ok([...start(table, search)].length > 20);

@@ -71,6 +71,17 @@ test("a value that the index cannot hold affects only the searches that need it"
   assert.equal((await client.total("order", { by: "note" })).leftOut, undefined);
 });
 
+test("contains, notIn, first and toArray tell of a text that is too long to search", async () => {
+  await using cluster = await clusterWith({ a: [`${"x".repeat(1_024)}shop`, 1], b: ["Shop", 2] });
+  const leftOut = { count: 1, examples: [{ key: "a", reason: "value", name: "note" }] };
+  for (const note of [{ contains: "shop" }, { notIn: ["x"] }]) {
+    const list = await cluster.client.find("order", { note }).toArray();
+    assert.deepEqual([list.map(({ key }) => key), list.leftOut], [["b"], leftOut]);
+    const search = cluster.client.find("order", { note, amount: 1 });
+    assert.deepEqual([await search.first(), search.leftOut], [undefined, leftOut]);
+  }
+});
+
 test("a value that is not a number is reported by sums, and by ranges if it spells one", async () => {
   await using cluster = await clusterWith({
     a: ["", 1],

@@ -71,6 +71,40 @@ test("an offset applies once to a loop over large matches, and too long an array
   );
 });
 
+test("first asks each node for one match, and toArray reads all pages", async (t) => {
+  await using cluster = await createTestCluster({ functions: { post }, nodes: 1 });
+  const { client } = cluster;
+  const times = [0, 1, 2, 3, 4, 5, 6];
+  for (const at of times)
+    await client.get("post", `p${at}`).set([at, Array<string>(10_000).fill("a")]);
+  await client.total("post");
+  const { mock } = t.mock.method(Scanner.prototype, "scan");
+  const matches = client.find("post", {}, { order: "at" });
+  assert.equal((await matches.first())?.key, "p0");
+  assert.deepEqual(
+    mock.calls.map(({ arguments: [, query] }) => query.type === "find" && query.limit),
+    [1],
+  );
+  assert.deepEqual(timesOf(await matches.toArray()), times);
+  assert.ok(mock.callCount() > 2);
+});
+
+test("a first or toArray that fails unawaited in a handler is no unhandled rejection", async () => {
+  const careless = defineFunction({
+    handlers: {
+      async search(ctx) {
+        const refused = ctx.find(post, { at: { contains: 1 } } as never);
+        void refused.first();
+        void refused.toArray();
+        return (await ctx.find(post, {}).toArray()).length;
+      },
+    },
+  });
+  await using cluster = await createTestCluster({ functions: { post, careless }, nodes: 1 });
+  assert.equal(await cluster.client.get("careless", "a").search(), 0);
+  await cluster.advance(100);
+});
+
 test("a search visits no partitions, and one within a tag asks one node", async (t) => {
   await using cluster = await filled();
   await cluster.settled();

@@ -13,9 +13,13 @@ const file = defineFunction({
 });
 
 const emptied = [
-  ...["prefix", "gt", "gte", "lt", "lte", "in", "ne"].map((part) => ({ [part]: undefined })),
+  ...["prefix", "gt", "gte", "lt", "lte", "in", "ne", "notIn", "contains"].map((part) => ({
+    [part]: undefined,
+  })),
   { gte: undefined, lt: undefined },
   { in: undefined, gte: "a" },
+  { notIn: undefined, gte: "a" },
+  { contains: undefined, gte: "a" },
   undefined,
 ].map((path) => ({ path }) as never);
 const allRefused = emptied.flatMap(() => ["invalid_argument", "invalid_argument"]);

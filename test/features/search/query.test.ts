@@ -8,7 +8,7 @@ import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import { TotalMerger } from "../../../src/features/search/query/answer.ts";
 import { IndexTable } from "../../../src/features/search/query/index-table.ts";
 import { compareTexts } from "../../../src/features/search/query/order.ts";
-import { parseQuery } from "../../../src/features/search/query/query.ts";
+import { matches, parseQuery } from "../../../src/features/search/query/query.ts";
 import { searchTables } from "../../../src/features/search/query/table-search.ts";
 import { Sums } from "../../../src/features/search/query/sums.ts";
 
@@ -44,6 +44,19 @@ describe("search", () => {
     }
   });
 
+  it("finds a part of a text in either case, but minds accents and knows no wildcards", () => {
+    const has = (a: string, contains: string): boolean =>
+      matches(parseQuery({ type: "find", where: { a: { contains } }, options: {} }, "f", names), {
+        key: "k",
+        values: { a },
+      });
+    const found = "myShop.example=SHOP ÉCOLE=éco Привет=ИВ ΟΔΟΣ=οδος οδοστρωτήρας=ΟΔΟΣ İzmir=iz";
+    for (const pair of `${found} STRAẞE=ße 𐐀=𐐨 100%=0% a\\b=\\`.split(" "))
+      assert.ok(has(...(pair.split("=") as [string, string])), pair);
+    for (const pair of "école=eco straße=ss ısı=I abc=a_c abc=a%c abc=a.c".split(" "))
+      assert.ok(!has(...(pair.split("=") as [string, string])), pair);
+  });
+
   it("answers any question, or refuses it as an invalid argument", () => {
     const random = seededRandom(1, "search");
     const table = new IndexTable(names);
@@ -54,6 +67,8 @@ describe("search", () => {
       "gt",
       "in",
       "ne",
+      "notIn",
+      "contains",
       "offset",
       "prefix",
       "after",

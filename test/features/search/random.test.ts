@@ -67,6 +67,8 @@ async function answersOf(searcher: Client<Functions>, target: "post", question: 
   });
   return {
     matches: await collect(found),
+    list: await found.toArray(),
+    first: (await found.first()) ?? null,
     page: (await found.page()).items,
     results,
     counts: [...counts],
@@ -194,6 +196,8 @@ class Run {
     const matches = rest.slice(0, question.options.limit);
     return {
       matches,
+      list: matches,
+      first: matches[0] ?? null,
       page: matches,
       results: rest.map(({ key }) => ({ key, result: ["page", this.#posts.get(key)] })),
       counts: [all.length],

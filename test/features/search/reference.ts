@@ -28,7 +28,7 @@ export interface Search {
 }
 
 /** UTF-16 would put the last two the other way round. */
-const words = ["", "a", "ab", "b", "\uff5e", "😀"];
+const words = ["", "a", "ab", "aBÉ", "b", "\uff5e", "😀"];
 const scores = [-2, 0, 0.5, 1, 2, 10];
 const prefixes = ["", "p", "p1", "{t}", "{u}"];
 
@@ -49,6 +49,13 @@ export function drawsOf(random: Random) {
       { ...bound("gt", "gte"), ...bound("lt", "lte") },
       { ...bound("gte", "lt"), ne: value() },
       { in: some(5, value), ...bound("ne", "gte") },
+      { notIn: some(4, value), ...pick([{}, bound("ne", "gte", "lt"), { in: some(5, value) }]) },
+      name === "score"
+        ? { notIn: some(2, value) }
+        : {
+            contains: pick([...words, "A", "B", "É", "bé"]),
+            ...pick([{}, bound("ne", "gt", "prefix"), { in: some(5, value) }]),
+          },
     ]);
   }
   const names = ["author", "score", "tags"] as const;
@@ -120,9 +127,10 @@ function holds(elements: readonly Scalar[], condition: Condition): boolean {
 
 function meets(value: Scalar, condition: Exclude<Condition, Scalar>): boolean {
   return Object.entries(condition).every(([operator, operand]) => {
-    if (Array.isArray(operand)) return operand.includes(value);
+    if (Array.isArray(operand)) return operand.includes(value) === (operator === "in");
     if (operator === "ne") return value !== operand;
     if (value === null) return false;
+    if (operator === "contains") return new RegExp(String(operand), "iu").test(String(value));
     const sign = compare(value, operand);
     const prefix = String(value).startsWith(String(operand));
     return { gt: sign > 0, gte: sign >= 0, lt: sign < 0, lte: sign <= 0, prefix }[operator]!;

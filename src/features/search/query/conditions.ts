@@ -7,8 +7,9 @@ import {
 } from "../../../definition/checks/options.ts";
 import type { IndexValue, Range } from "../../../definition/search.ts";
 import { shown } from "../../../model/shown.ts";
-import { expectedOfRange, expectedOfValue, type ExpectedType } from "./expected-types.ts";
+import { expectedOfList, expectedOfRange, type ExpectedType } from "./expected-types.ts";
 import { bisect } from "../../../model/bisect.ts";
+import { withoutCase } from "./folding.ts";
 import { compareToPrefix, compareTypes, compareValues } from "./order.ts";
 import { isWordList, someElement, type Row } from "./row.ts";
 import { termsOf, wordLimits, type Term } from "./words.ts";
@@ -22,8 +23,10 @@ export interface Condition {
   readonly meets: (value: IndexValue) => boolean;
   /** The distinct values that meet the condition, if it lists them. */
   readonly values: readonly IndexValue[] | undefined;
-  /** The values that meet the condition, as intervals that do not overlap. */
+  /** The values that may meet the condition, as intervals that do not overlap. */
   readonly intervals: readonly Interval[];
+  /** Whether the intervals also hold values that do not meet the condition, so each must be tested. */
+  readonly isLoose?: boolean;
   readonly expected: readonly ExpectedType[];
   /** The typed word that the condition stands for, if the value holds words. */
   readonly term?: Term;
@@ -54,6 +57,8 @@ const rules = {
   prefix: text,
   in: list,
   ne: scalar,
+  notIn: list,
+  contains: text,
   all: list,
 };
 
@@ -79,6 +84,12 @@ export function isMet({ name, meets, intervals, term }: Condition, { values }: R
   return intervals.some((interval) =>
     meets(words[bisect(words, (word) => interval(word) >= 0)] ?? null),
   );
+}
+
+/** Returns a part of valid conditions that nodes of 0.6.0 do not know, if there is one. */
+export function newerPartOf(where: unknown): string | undefined {
+  const all = Object.values(where as object).filter(isRecord);
+  return ["contains", "notIn"].find((part) => all.some((wanted) => part in wanted));
 }
 
 /** @param wordNames the names of the indexed values that hold words */
@@ -131,33 +142,39 @@ function partsOf(where: string, name: string, wanted: object): readonly Conditio
 function oneOf(name: string, listed: readonly IndexValue[]): Condition {
   const set = new Set(listed);
   const values = [...set];
-  const [first] = values;
-  // A list is taken for a mistake only if each of its values would be.
-  const isAlike = (value: IndexValue): boolean =>
-    typeof value === typeof first && expectedOfValue(name, value).length > 0;
-  const expected = values.every(isAlike) ? expectedOfValue(name, first) : [];
+  const expected = expectedOfList(name, values);
   return { name, meets: (value) => set.has(value), values, intervals: values.map(only), expected };
 }
 
 function conditionOf(
   where: string,
   name: string,
-  { in: listed, ne, ...ends }: Omit<Checked<typeof rules>, "all">,
+  { in: listed, ne, notIn = [], contains, ...given }: Omit<Checked<typeof rules>, "all">,
 ): Condition {
+  const isLoose = contains !== undefined;
+  // The empty prefix confines the range to strings.
+  const ends = isLoose ? { ...given, prefix: given.prefix ?? "" } : given;
   const range = rangeOf(where, ends);
-  const meets = (value: IndexValue): boolean => value !== ne && range(value) === 0;
+  const excluded = new Set(ne === undefined ? notIn : [ne, ...notIn]);
+  const part = withoutCase(contains ?? "");
+  const meets = (value: IndexValue): boolean =>
+    !excluded.has(value) &&
+    range(value) === 0 &&
+    (!isLoose || withoutCase(value as string).includes(part));
   if (listed !== undefined) return oneOf(name, listed.filter(meets));
-  const bound = Object.values(ends).find((given) => given !== undefined);
-  const expected = bound === undefined ? expectedOfValue(name, ne) : expectedOfRange(name, bound);
-  const intervals = ne === undefined ? [range] : without(range, ne);
-  return { name, meets, values: undefined, intervals, expected };
+  const gaps = [...excluded].sort(compareValues);
+  const bound = Object.values(ends).find((one) => one !== undefined);
+  const expected = bound === undefined ? expectedOfList(name, gaps) : expectedOfRange(name, bound);
+  return { name, meets, values: undefined, intervals: without(range, gaps), isLoose, expected };
 }
 
-function without(range: Interval, gap: IndexValue): readonly Interval[] {
-  return [
-    (value) => (compareValues(value, gap) < 0 ? range(value) : 1),
-    (value) => (compareValues(value, gap) > 0 ? range(value) : -1),
-  ];
+/** Cuts a range into the intervals before, between and behind some sorted values. */
+function without(range: Interval, gaps: readonly IndexValue[]): readonly Interval[] {
+  if (gaps.length === 0) return [range];
+  return [undefined, ...gaps].map((low, at) => (value) => {
+    if (low !== undefined && compareValues(value, low) <= 0) return -1;
+    return at < gaps.length && compareValues(value, gaps[at]!) >= 0 ? 1 : range(value);
+  });
 }
 
 /** A range holds only values of the same type as its bounds. */

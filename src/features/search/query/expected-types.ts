@@ -25,12 +25,20 @@ export function expectedOfRange(name: string, end: unknown): readonly ExpectedTy
   return typeof end === "string" ? [{ name, type: "string", others: ["number"] }] : [];
 }
 
+/** Returns the type that listed values expect. A list is suspect only if each of its values is. */
+export function expectedOfList(name: string, values: readonly unknown[]): readonly ExpectedType[] {
+  const [first] = values;
+  const isAlike = (value: unknown): boolean =>
+    typeof value === typeof first && expectedOfValue(name, value).length > 0;
+  return values.every(isAlike) ? expectedOfValue(name, first) : [];
+}
+
 /**
  * Returns the type that an equality condition expects the index to hold. A string yields an
  * expectation only if it spells a number or boolean, as an unconverted URL parameter would. Other
  * strings yield none, because a word like `"none"` may be indexed beside numbers.
  */
-export function expectedOfValue(name: string, value: unknown): readonly ExpectedType[] {
+function expectedOfValue(name: string, value: unknown): readonly ExpectedType[] {
   if (value === "true" || value === "false") return [{ name, type: "string", others: ["boolean"] }];
   const isWord = typeof value === "string" && (value.trim() === "" || Number.isNaN(Number(value)));
   return isWord ? [] : expectedOfRange(name, value);

@@ -1,4 +1,4 @@
-/** Removes from a text the differences that a search by words ignores, such as case and accents. */
+/** Removes from a text the differences that searches ignore, such as case and accents. */
 import { ignored, punctuation, spaces, stable } from "./characters.ts";
 
 /** The punctuation of a folded text, as the inside of a `[…]`. All but the hyphen occur in numbers. */
@@ -45,6 +45,14 @@ export function fold(text: string): string {
     .replace(arabicDigit, (digit) => String(digit.charCodeAt(0) % 16))
     .replace(katakana, (kana) => String.fromCharCode(kana.charCodeAt(0) + katakanaToHiragana));
   return respell(plain);
+}
+
+/**
+ * Returns a text with each letter in lower case, as PostgreSQL's `ILIKE` compares it. `toLowerCase`
+ * alone would add a dot to "İ", and choose between the two small sigmas by where the text ends.
+ */
+export function withoutCase(text: string): string {
+  return text.replaceAll("İ", "i").toLowerCase().replaceAll("ς", "σ");
 }
 
 /** @param table entries of the form `letter=replacement`, separated by white space */

@@ -7,16 +7,16 @@ import type { FindQuery, TotalQuery } from "./query.ts";
 import { lengthOf, spanOf } from "./spans.ts";
 import type { Candidates } from "./view.ts";
 
-/** The most intervals that are looked up without a pause. A longer `in` is scanned in steps. */
+/** The most intervals that are looked up without a pause. A longer list is scanned in steps. */
 export const intervalsMax = 1_024;
 
-/** The rows that meet one condition, or the key prefix if `name` is `undefined`. */
+/** The rows that may meet one condition, or the key prefix if `name` is `undefined`. */
 export interface Source extends Candidates {
   readonly name: string | undefined;
   /** The value or prefix that each interval stands for, unless they are ranges or too many. */
   readonly values: readonly IndexValue[] | undefined;
   readonly size: number;
-  /** Whether `size` is no guess, and no row is here under a substitute for its true value. */
+  /** Whether `size` is no guess, and each row meets the condition with its true value. */
   readonly isExact: boolean;
   /** Whether a row may be here several times, under different elements of an array. */
   readonly mayRepeat: boolean;
@@ -46,7 +46,7 @@ export function keysOf({ byKey: list }: IndexTable, prefix: string): Source {
 
 function sourceOf(
   table: IndexTable,
-  { name, values, intervals }: Condition,
+  { name, values, intervals, isLoose = false }: Condition,
   order: string | undefined,
 ): Source {
   const { list, unindexed, hasArrays } = table.columns.get(name)!;
@@ -57,7 +57,7 @@ function sourceOf(
       list,
       intervals,
       values: undefined,
-      size: intervals.length,
+      size: values?.length ?? list.size,
       isExact: false,
       mayRepeat,
     };
@@ -66,7 +66,7 @@ function sourceOf(
     const kept = orders?.get(values![at] ?? null);
     return sum + (kept?.isBuilt ? kept.content.list.size : lengthOf([spanOf(list, interval)]));
   }, 0);
-  const isExact = unindexed.size === 0 || isEmpty({ list: unindexed, intervals });
+  const isExact = !isLoose && (unindexed.size === 0 || isEmpty({ list: unindexed, intervals }));
   return { name, list, intervals, values, size, isExact, mayRepeat };
 }
 
