@@ -6,6 +6,7 @@
 import { writeFileSync } from "node:fs";
 import { clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
 import { bucketBench } from "./cluster/bucket/bench.ts";
+import { bulkBench } from "./cluster/bulk/bench.ts";
 import { coldKeysBench } from "./cluster/cold-keys/bench.ts";
 import { comparisons } from "./cluster/comparisons.ts";
 import { idleBench } from "./cluster/idle/bench.ts";
@@ -193,6 +194,8 @@ async function moreTargets(bench: ClusterBench, options: BenchArguments) {
       );
     case liveListsBench.name:
       return (await import("./cluster/live-lists/targets.ts")).measureLiveLists(options, smoke);
+    case bulkBench.name:
+      return (await import("./cluster/bulk/targets.ts")).measureBulk(options, smoke);
     case idleBench.name:
       return (await import("./cluster/idle/targets.ts")).measureIdle(options, smoke);
     default:

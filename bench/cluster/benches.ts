@@ -12,6 +12,7 @@ import { coldKeysBench } from "./cold-keys/bench.ts";
 import { copiesBench } from "./copies-bench.ts";
 import { flightsBench } from "./flights-bench.ts";
 import { flowBench } from "./flow-bench.ts";
+import { bulkBench } from "./bulk/bench.ts";
 import { idleBench } from "./idle/bench.ts";
 import { liveListsBench } from "./live-lists/bench.ts";
 import { overloadBench } from "./overload-bench.ts";
@@ -462,6 +463,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   signInBench,
   cartsBench,
   storedKeysBench,
+  bulkBench,
   idleBench,
   liveListsBench,
   coldKeysBench,

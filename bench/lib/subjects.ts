@@ -114,6 +114,7 @@ const subjects = {
   "three-busy": [3, () => busy("calls")],
   "one-paging": [1, () => busy("pages")],
   tables: [3, async () => (await import("../cluster/tables.ts")).tables],
+  bulk: [3, async () => (await import("../cluster/bulk/links.ts")).links],
   words: [1, async () => (await import("../cluster/words.ts")).searchedByWords],
   "users-1000": [3, users(1_000)],
   "users-100000": [3, users(100_000)],

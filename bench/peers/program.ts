@@ -18,6 +18,7 @@ export function startProgram(command: string, args: string[], options: SpawnOpti
   // Standard output belongs to the report.
   const child = spawn(command, args, { ...options, stdio: ["ignore", 2, 2] });
   pid = child.pid ?? 0;
+  child.unref();
   // The program has to stop writing before its folder is removed.
   process.prependOnceListener("exit", () => child.kill(options.killSignal ?? "SIGKILL"));
   child.once("exit", (code, signal) => {

@@ -77,6 +77,12 @@ test("carts, stored keys and an idle node are measured in their smoke size", () 
   assert.match(stdout, /% of a core .* (met|missed)$/m);
 });
 
+test("the job and the loop change all their keys in the smoke size", () => {
+  const { status, stdout, stderr } = bench("bulk", ...smallest);
+  assert.equal(status, 0, stderr);
+  assert.match(stdout, /s for a job to delete 600 keys/);
+});
+
 for (const name of ["bank", "tpcc"]) {
   test(`${name} runs in its smoke size, and its data passes the audit`, () => {
     const { status, stdout, stderr } = bench(name, ...smallest, "--ms", "20");

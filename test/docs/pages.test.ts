@@ -243,3 +243,12 @@ test("the index lists every page of the manual", () => {
     [],
   );
 });
+
+test("the bench of many keys runs the code of the page on SQL", () => {
+  const snippets = readSnippets(path.join(repositoryRoot, "docs/from-sql.md"));
+  for (const file of ["bulk.ts", "run-job.ts"])
+    assert.equal(
+      read(`bench/cluster/bulk/${file}`),
+      snippets.find(({ name }) => name === file)?.code,
+    );
+});

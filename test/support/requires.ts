@@ -5,6 +5,7 @@
  */
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { tmpdir } from "node:os";
+import { findPostgres } from "../../bench/peers/installed.ts";
 import { processorCount } from "../../src/platform/node/processors.ts";
 import { chromiumPath } from "./chromium-path.ts";
 import { whyNoHistory } from "./last-release.ts";
@@ -22,6 +23,7 @@ export type Need =
   | "nginx"
   | "openssl"
   | "pidns"
+  | "postgres"
   | "processors"
   | "redis-server"
   | "systemd"
@@ -55,6 +57,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   history: whyNoHistory,
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
   pidns: () => problemOf(spawnSync("unshare", ["--pid", "--fork", "true"], { encoding: "utf8" })),
+  postgres: () => (findPostgres() === undefined ? "its server is not installed" : undefined),
   processors: () => (processorCount() < 2 ? "this machine has only one" : undefined),
   systemd: () => spawnSync("systemd-analyze", ["--version"]).error?.message,
   tmpfs: () =>
