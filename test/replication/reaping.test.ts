@@ -101,6 +101,28 @@ test("calls run on the new life while the forgetting of the old one is on its wa
   );
 });
 
+for (const isRecreated of [false, true]) {
+  const what = isRecreated ? "a reaping and the key's next life" : "a reaping";
+  test(`new keys begin alive and above the reaped one after a snapshot has repeated ${what}`, () => {
+    const { mesh, a, b } = deleted();
+    mesh.commit(a, "y");
+    mesh.wipe(a);
+    mesh.deliver();
+    mesh.reap(a);
+    if (isRecreated) mesh.commit(a, "z");
+    // The follower knows that two owners hold these commits. The primary does not.
+    mesh.deliver(({ to }) => to === b);
+    const term = mesh.at(a).term!;
+    const have = { synced: term, position: mesh.at(b).progress!.position };
+    mesh.perform(a, mesh.at(a).receive(b, { type: "need", term, have }, mesh.now));
+    assert.deepEqual(mesh.kinds(), ["snapshot"]);
+    mesh.deliver(({ to }) => to === b);
+    mesh.crash(a);
+    mesh.pass(2_000);
+    assert.equal(mesh.at(b).tip("f/new", true)?.incarnation, 4);
+  });
+}
+
 test("a lone owner forgets at once", () => {
   const mesh = new Mesh(["a"]);
   const a = mesh.start("a", "g1");
