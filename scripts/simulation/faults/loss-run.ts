@@ -3,7 +3,8 @@
  *
  *   rest ─▶ owners die ─▶ forget ─▶ partitions begin anew, perhaps on two nodes, or on one that crashes ─▶ rest
  *
- * Owners with disks return before that, in the middle of it, or afterwards.
+ * Owners with disks return before that, in the middle of it, or afterwards. If no partition is
+ * left, nodes with a bucket may stop before the operator is done. They are then started again, and load it.
  */
 import { isDeepStrictEqual } from "node:util";
 import { decodeUtf8 } from "../../../src/codec/utf8.ts";
@@ -52,7 +53,7 @@ export class LossRun {
 
   async perform(): Promise<void> {
     const { time } = this.#cluster;
-    const { bucket, replicas } = this.#setting.scenario;
+    const { bucket, replicas, hasDisks, partitionCount } = this.#setting.scenario;
     const returns = this.#returns;
     this.#survivors = this.#cluster.running().map(({ identity }) => identity.id);
     while (this.#survivors.length <= replicas) this.#add();
@@ -60,7 +61,10 @@ export class LossRun {
     const before = contentsOf(this.#cluster.running());
     const { victims, lost } = this.#loseOwners();
     const restart = (): void => victims.forEach((id) => this.#start(id));
-    if (!(await this.#forget(victims))) return;
+    const mayStop = bucket !== undefined && !hasDisks && lost.length === partitionCount;
+    const haveStopped = (): boolean =>
+      mayStop && this.#survivors.every((id) => this.#cluster.life(id).state === "fatal");
+    if (!(await this.#forget(victims, haveStopped))) return;
     if (bucket === undefined) {
       await time.sleep(3_000);
       const early = lost.find((partition) => this.#leaderOf(partition) !== undefined);
@@ -68,7 +72,8 @@ export class LossRun {
     }
     if (returns === "before") restart();
     if (returns === "meanwhile") time.timers.after(this.#random() * foundingMs, restart);
-    if (returns !== "before" && !(await this.#recover())) return;
+    if (haveStopped()) this.#startSurvivors();
+    else if (returns !== "before" && !(await this.#recover())) return;
     // Durable calls need the seats of the lost owners filled.
     while (returns === "after" && 2 * this.#survivors.length <= replicas) this.#add();
     if ((await this.#rest()) && (await this.#write(restart))) await this.#judgeKeys(before, lost);
@@ -133,12 +138,13 @@ export class LossRun {
     return { victims, lost: all.filter((one) => owners[one]!.every((id) => victims.includes(id))) };
   }
 
-  async #forget(victims: readonly NodeId[]): Promise<boolean> {
+  async #forget(victims: readonly NodeId[], haveStopped: () => boolean): Promise<boolean> {
     for (const id of victims) {
       const node = this.#any;
       const isDead = () => node.parts.cluster.members.get(id)?.status === "dead";
-      if (!(await this.#expect("M2", () => (isDead() ? undefined : `${id} is not held dead`))))
-        return false;
+      const problem = () => (isDead() || haveStopped() ? undefined : `${id} is not held dead`);
+      if (!(await this.#expect("M2", problem))) return false;
+      if (haveStopped()) break;
       this.#setting.note(`${node.identity.id} forgets ${id}`);
       node.forget(id);
     }
@@ -181,6 +187,13 @@ export class LossRun {
     const join = this.#survivors.filter((other) => other !== id);
     this.#setting.note(`start ${id}`);
     this.#cluster.start(id, { join, bucket: this.#setting.scenario.bucket?.options });
+  }
+
+  #startSurvivors(): void {
+    const join = this.#survivors;
+    const bucket = this.#setting.scenario.bucket?.options;
+    this.#setting.note(`${join.join(" ")} have stopped, and start again`);
+    for (const id of join) this.#cluster.start(id, { join, createWith: join.length, bucket });
   }
 
   #add(): void {
