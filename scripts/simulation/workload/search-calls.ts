@@ -71,6 +71,8 @@ export class SearchCalls {
   readonly #openWrites = new Set<readonly Change[]>();
   /** The changes of writes whose outcome is unknown. A merge may bring them in much later. */
   readonly #doubtful: Change[] = [];
+  /** The newest acknowledged changes of each key. A power cut may take back all that has followed them. */
+  readonly #durable = new Set<Change>(stockKeys.map((_, place) => [place, undefined]));
   readonly #openSearches = new Set<States>();
   /** What each key was when it last had a primary, and what writes may have made of it since. */
   readonly #lastKnown: States = stockKeys.map(() => [undefined]);
@@ -159,10 +161,12 @@ export class SearchCalls {
     const [states, before] = [this.#states(), this.#editions()];
     const [switchCount, beganAt] = [releases.switches.length, Math.round(cluster.time.now)];
     for (const changes of [...this.#openWrites, this.#doubtful]) addTo(states, changes);
+    const durable = [...this.#durable];
     this.#openSearches.add(states);
     const answer = await this.#answerTo(search).finally(() => this.#openSearches.delete(states));
     // Keys may go back to older states.
     if (faults.lossy.length > 0 && !scenario.hasDisks) return;
+    if (faults.lossy.some(({ until }) => until >= beganAt)) addTo(states, durable);
     for (const [place, lots] of this.#states().entries()) states[place]!.push(...lots);
     const possible = possibleOf(states, [...before, ...releases.switches.slice(switchCount)]);
     const when = `from ${beganAt} to ${Math.round(cluster.time.now)} ms`;
@@ -226,8 +230,11 @@ export class SearchCalls {
   async #during(changes: readonly Change[], write: Promise<void>): Promise<void> {
     this.#openWrites.add(changes);
     for (const states of this.#openSearches) addTo(states, changes);
+    const replaced = [...this.#durable].filter(([place]) => changes.some(([one]) => one === place));
     try {
       await write;
+      for (const change of replaced) this.#durable.delete(change);
+      for (const change of changes) this.#durable.add(change);
     } catch (error) {
       if (error instanceof LatticeError && error.indeterminate) this.#doubtful.push(...changes);
       throw error;
