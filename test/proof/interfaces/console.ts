@@ -5,7 +5,7 @@
  *
  * Control: `auth` gives all grants to everybody whom it knows.
  */
-import { mkdirSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import path from "node:path";
 import type { Locator, Page } from "playwright-core";
 import { repositoryRoot } from "../../../scripts/checks/source-files.ts";
@@ -34,15 +34,16 @@ const loadedBytes = `[...performance.getEntriesByType("navigation"), ...performa
   .filter(({ initiatorType }) => initiatorType !== "fetch")
   .reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`;
 
+/** Only a full run has screenshots. They are for people, and Chromium on a busy machine may never finish one. */
+function screenshotFolder(): string {
+  const folder = path.join(repositoryRoot, ".cache", "console");
+  rmSync(folder, { recursive: true, force: true });
+  return folder;
+}
+
 async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
   if (needsBuild(repositoryRoot)) await runNpm(["run", "prepare"], { cwd: repositoryRoot });
-  const folder = path.join(
-    repositoryRoot,
-    ".cache",
-    smoke || control ? "console-smoke" : "console",
-  );
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
+  const folder = smoke || control ? undefined : screenshotFolder();
   const looks = new Looks(folder, control ? [] : allLooks.slice(0, smoke ? 2 : undefined));
   await using shop = await openShop({
     nodes: smoke ? 3 : 5,
@@ -125,7 +126,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
       "places that show them with the grant": ownCount,
     },
     provedNothing: ownCount === 0 ? "not even the operator saw a state" : undefined,
-    records: [folder],
+    records: [folder].filter((one) => one !== undefined),
   };
 }
 

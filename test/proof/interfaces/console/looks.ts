@@ -1,4 +1,4 @@
-/** Judges how a page of the console looks, and keeps a screenshot of it. */
+/** Judges how a page of the console looks, and may keep a screenshot of it. */
 import path from "node:path";
 import axe from "axe-core";
 import type { Page } from "playwright-core";
@@ -18,10 +18,11 @@ export class Looks {
   readonly tooWide: string[] = [];
   bareCount = 0;
   shotCount = 0;
-  readonly #folder: string;
+  readonly #folder: string | undefined;
   readonly #looks: readonly Look[];
 
-  constructor(folder: string, looks: readonly Look[]) {
+  /** @param folder takes the screenshots. Without it there are none */
+  constructor(folder: string | undefined, looks: readonly Look[]) {
     this.#folder = folder;
     this.#looks = looks;
   }
@@ -40,6 +41,7 @@ export class Looks {
       this.axeFaults.push(...faults.map(({ id, nodes }) => `${title}: ${id} ${nodes[0]!.html}`));
       if (await page.evaluate(`document.documentElement.scrollWidth > ${width}`))
         this.tooWide.push(title);
+      if (this.#folder === undefined) continue;
       const file = path.join(this.#folder, `${title}.png`);
       await page.screenshot({ path: file, fullPage: true, caret: "initial" });
       this.shotCount += 1;
