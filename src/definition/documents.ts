@@ -48,13 +48,15 @@ export interface Edit<S> {
  */
 export type OnEdit<S> = (change: Edit<S>, caller: Caller) => unknown;
 
-export const compactAfterMsDefault = 300_000;
+const compactAfterMsDefault = 300_000;
 
 /** The validated `documents` and `onEdit` options of a definition. */
 export interface DocumentSettings {
   readonly read: DocumentRule<Shape>;
   readonly write: DocumentRule<Shape>;
   readonly compactAfterMs: number;
+  /** Whether the definition has set `compactAfterMs` itself. */
+  readonly isCompactionSet?: boolean;
   readonly onEdit: OnEdit<Shape> | undefined;
 }
 
@@ -90,5 +92,10 @@ export function checkDocuments(
     compactAfterMs: { ...milliseconds(timerDelayMsMax), default: compactAfterMsDefault },
   };
   const checked = checkOptions("defineFunction: documents", documents, rules, example);
-  return Object.freeze({ ...checked, onEdit: onEdit as OnEdit<Shape> | undefined });
+  const isCompactionSet = "compactAfterMs" in documents && documents.compactAfterMs !== undefined;
+  return Object.freeze({
+    ...checked,
+    isCompactionSet,
+    onEdit: onEdit as OnEdit<Shape> | undefined,
+  });
 }

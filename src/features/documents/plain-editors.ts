@@ -2,7 +2,6 @@
  * `y-websocket` clients cannot carry their offline edits over a compaction. So a document notes when
  * it last had one, and keeps its history for a month after that, unless its function sets `compactAfterMs`.
  */
-import { compactAfterMsDefault } from "../../definition/documents.ts";
 import { noop } from "../../model/empty.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { Draft } from "../../state/draft.ts";
@@ -28,7 +27,7 @@ export function mayBeOffline({ clusterNow }: Runtime, room: DocumentRoom, entity
 }
 
 function isWaitOurs({ registered }: DocumentRoom): boolean {
-  return documentsOf(registered).compactAfterMs === compactAfterMsDefault;
+  return documentsOf(registered).isCompactionSet !== true;
 }
 
 function visitedAt(entity: Entity): number {

@@ -7,13 +7,15 @@ import { documentOperation } from "../../../src/model/readings.ts";
 import { documentIdOf } from "../../../src/state/documents/refit.ts";
 import { openBank } from "../bucket/bank.ts";
 
-const note = defineFunction({
-  state: { body: crdt.text() },
-  documents: { read: true, write: true },
-  handlers: { type: ({ state }) => state.body.insert(0, "x") },
-});
+const noteWith = (more: { compactAfterMs?: number }) =>
+  defineFunction({
+    state: { body: crdt.text() },
+    documents: { read: true, write: true, ...more },
+    handlers: { type: ({ state }) => state.body.insert(0, "x") },
+  });
 
-test("only a document that has had such a client waits for a month, also after a restart", async () => {
+/** Says for a document that has had such a client, and for another, whether it is compacted after each wait. */
+async function compactedAfter(note: ReturnType<typeof noteWith>, dayCounts: readonly number[]) {
   const bank = await openBank({ hasDisks: true, buggify: { historyBytes: 500 } }, { note });
   const { time } = bank;
   const start = () => bank.start(["a"], { bucket: undefined });
@@ -51,7 +53,21 @@ test("only a document that has had such a client waits for a month, also after a
     await time.sleep(360_000);
     return ids().map((id, at) => id !== before[at]);
   };
-  assert.deepEqual(await compacted(7 * 86_400_000), [false, true]);
-  assert.deepEqual(await compacted(24 * 86_400_000), [true, true]);
+  const results = [];
+  for (const dayCount of dayCounts) results.push(await compacted(dayCount * 86_400_000));
   bank.assertNoDefects();
+  return results;
+}
+
+test("only a document that has had such a client waits for a month, also after a restart", async () => {
+  assert.deepEqual(await compactedAfter(noteWith({}), [7, 24]), [
+    [false, true],
+    [true, true],
+  ]);
+});
+
+test("compactAfterMs ends that wait, also if it is set to its default", async () => {
+  assert.deepEqual(await compactedAfter(noteWith({ compactAfterMs: 300_000 }), [1]), [
+    [true, true],
+  ]);
 });
