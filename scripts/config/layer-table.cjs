@@ -237,7 +237,7 @@ exports.layers = {
   /** Ordinary functions and their client, which know the package only by its public name. */
   "better-auth": {
     imports: ["entry/main"],
-    globals: ["Date", "setTimeout", "clearTimeout", "crypto"],
+    globals: ["Date", "setTimeout", "clearTimeout", "crypto", "console"],
     properties: ["Math.random"],
     libraries: ["@better-auth/core", "@noble/hashes", "better-auth"],
   },

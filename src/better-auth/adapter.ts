@@ -1,13 +1,18 @@
 /** Serves the operations of a Better Auth adapter from a `Store`. */
-import { getCurrentAdapter, tryGetCurrentAuthEndpointContext } from "@better-auth/core/context";
 import type { BetterAuthOptions } from "better-auth";
-import { createAdapterFactory, type CustomAdapter, type DBAdapter } from "better-auth/adapters";
+import type { CustomAdapter, DBAdapter, JoinConfig } from "better-auth/adapters";
 import { LatticeError } from "latticework";
 import { DirectStore } from "./direct-store.ts";
-import { equals, type Change, type Condition, type Field, type Row, type Table } from "./rows.ts";
+import { checkedLibrary, type Library } from "./library.ts";
+import { Reads, type Read } from "./reads.ts";
+import { Renames } from "./renames.ts";
+import type { Change } from "./rows.ts";
 import { Schema } from "./schema.ts";
-import type { Door, Order, Store } from "./store.ts";
-import { conditionsOf, rowOf } from "./values.ts";
+import { sessionIdOf } from "./session-ids.ts";
+import type { Door, Store } from "./store.ts";
+import { valueIn } from "./terms.ts";
+import { conditionsOf, newRowOf, recordOf, rowOf } from "./values.ts";
+import { Writes } from "./writes.ts";
 
 /** An HTTP client, a connected client or a node. Its cluster must run `authFunctions`. */
 export interface AuthHost {
@@ -17,6 +22,7 @@ export interface AuthHost {
 /**
  * Makes the `database` of Better Auth. If the nodes have `auth`, a client's principal must be
  * `authServer`; its calls fail with `permission_denied` otherwise.
+ * @throws LatticeError `failed_precondition` if the installed version of Better Auth is too old
  * @example
  * ```ts
  * import { betterAuth } from "better-auth";
@@ -28,34 +34,56 @@ export interface AuthHost {
  * ```
  */
 export function latticeworkAdapter(host: AuthHost): (options: BetterAuthOptions) => DBAdapter {
+  const library = checkedLibrary();
   const door = ((key) => host.get("authStore", key)) as Door;
   return (options) => {
-    let schema: Schema | undefined;
+    let site: Site | undefined;
     const stores = new WeakMap<object, Store>();
     function adapterOn(store: Store): DBAdapter {
-      const adapter = createAdapterFactory({
+      const adapter = library.createAdapterFactory({
         config: {
           adapterId: "latticework",
           adapterName: "Latticework",
-          supportsDates: false,
           supportsNumericIds: false,
-          // Better Auth's own parser of arrays would turn each text that looks like a date into one.
+          // Better Auth's own parser would turn each text in JSON that looks like a date into one.
           supportsArrays: true,
-          customTransformOutput: ({ data, fieldAttributes: { type } }): unknown =>
-            typeof data === "string" && /^(string|number)\[]$/.test(String(type))
-              ? JSON.parse(data)
-              : data,
-          transaction: (work) => store.transact((inner) => work(adapterOn(inner)), undoOfSignIn()),
+          supportsJSON: true,
+          transaction: (work) =>
+            store.transact((inner) => work(adapterOn(inner)), undoOfSignIn(library)),
         },
-        adapter: ({ schema: tables, getFieldName }) =>
-          operationsOn(store, (schema ??= new Schema(tables, options)), getFieldName),
+        adapter({ schema: tables, getFieldName }) {
+          const schema = site?.schema ?? new Schema(tables, options);
+          site ??= { options, schema, renames: new Renames(door, schema) };
+          return operationsOn(store, site, getFieldName);
+        },
       })(options);
-      stores.set(adapter, store);
-      return adapter;
+      const own = { ...adapter, create: creatorOn(adapter, site!) };
+      stores.set(own, store);
+      return own;
     }
-    const surrounding = async () => stores.get(await getCurrentAdapter(outer));
+    const surrounding = async () => stores.get(await library.getCurrentAdapter(outer));
     const outer: DBAdapter = adapterOn(new DirectStore(door, surrounding));
     return outer;
+  };
+}
+
+/** What all adapters of one instance of Better Auth share. */
+interface Site {
+  readonly options: BetterAuthOptions;
+  readonly schema: Schema;
+  readonly renames: Renames;
+}
+
+/** Only here can a new row be told from a copied one, which brings its id. */
+function creatorOn(adapter: DBAdapter, { options, schema, renames }: Site): DBAdapter["create"] {
+  return async (order) => {
+    const { id, token } = order.data as Record<string, unknown>;
+    const model = [...schema.models.values()].find(({ key }) => key === order.model);
+    if (id === undefined && model?.key === "user") await renames.check(model);
+    const own = id === undefined && model?.key === "session" && sessionIdOf(options, token);
+    return adapter.create(
+      own ? { ...order, data: { ...order.data, id: own }, forceAllowId: true } : order,
+    );
   };
 }
 
@@ -63,8 +91,8 @@ export function latticeworkAdapter(host: AuthHost): (options: BetterAuthOptions)
  * Better Auth sets the cookies of a new session before its transaction commits. The function that this
  * returns puts the response's cookies back as they are now.
  */
-function undoOfSignIn(): (() => void) | undefined {
-  const endpoint = tryGetCurrentAuthEndpointContext();
+function undoOfSignIn(library: Library): (() => void) | undefined {
+  const endpoint = library.tryGetCurrentAuthEndpointContext();
   const headers = endpoint?.responseHeaders;
   if (endpoint === undefined || headers === undefined) return undefined;
   const [cookies, { newSession }] = [headers.getSetCookie(), endpoint.context];
@@ -78,115 +106,82 @@ function undoOfSignIn(): (() => void) | undefined {
 interface Target {
   readonly model: string;
   readonly where?: readonly unknown[] | undefined;
+  readonly join?: JoinConfig | undefined;
 }
 
 function operationsOn(
   store: Store,
-  schema: Schema,
+  { options, schema, renames }: Site,
   fieldOf: (name: { model: string; field: string }) => string,
 ): CustomAdapter {
-  const find = ({ model, where }: Target, most?: number): Promise<Row[]> =>
-    rowsOf(store, schema.table(model), conditionsOf(schema, model, where), most);
-  function orderOf({ model, where }: Target, change: Change, fields: Row = {}): Order {
-    const table = schema.table(model);
-    const parents = schema.parentsOf(table, fields);
-    return { table, where: conditionsOf(schema, model, where), change, parents };
+  const [reads, writes] = [new Reads(store, schema, renames), new Writes(store, schema)];
+  function readOf(target: Target): Omit<Read, "offset" | "limit"> {
+    const model = schema.model(target.model);
+    const where = conditionsOf(model.columns, target.where);
+    const named = (field: string): string => fieldOf({ model: model.key, field });
+    const token = model.key === "session" ? valueIn(where, named("token")) : undefined;
+    const joins = Object.entries(target.join ?? {}).map(([name, { on, limit = 100, relation }]) => {
+      const isSingle = relation === "one-to-one";
+      return { table: schema.model(name).table, ...on, limit: isSingle ? 1 : limit, isSingle };
+    });
+    return { model, where, joins, likelyId: sessionIdOf(options, token) };
   }
-  const deletionOf = (target: Target): Order => orderOf(target, { type: "delete" });
-  function updateOf(target: Target, fields: unknown, add = {}): Order {
-    const set = rowOf(fields);
-    return orderOf(target, { type: "update", set, add }, set);
+  async function change(target: Target, what: Change, extent: "one" | "all" | "many") {
+    const { table, columns } = schema.model(target.model);
+    const where = conditionsOf(columns, target.where);
+    const { count, first } = await writes.change(table, where, what, extent);
+    return { count, record: (first === undefined ? null : recordOf(columns, first)) as never };
   }
-  const changeAll = async (order: Order) => (await write(store, schema, order)).count;
-  const changeOne = async <T>(order: Order): Promise<T | null> =>
-    ((await write(store, schema, order, 1)).rows[0] ?? null) as T | null;
+  function updateOf({ model }: Target, fields: unknown, amounts = {}): Change {
+    const { columns, defaults } = schema.model(model);
+    const add = rowOf(columns, amounts) as Record<string, number>;
+    return { type: "update", set: rowOf(columns, fields), add, defaults };
+  }
+  const deletion = { type: "delete" } as const;
   return {
     async create({ model, data }) {
-      const row = rowOf({ id: crypto.randomUUID(), ...data });
-      await store.write([row], orderOf({ model }, { type: "create", row }, row));
-      return row as typeof data;
+      const { table, columns } = schema.model(model);
+      const row = newRowOf(columns, { id: crypto.randomUUID(), ...data });
+      await writes.create(table, row);
+      return recordOf(columns, row) as typeof data;
     },
-    findOne: async <T>(target: Target) => ((await find(target, 1))[0] ?? null) as T | null,
-    async findMany({ model, modelKey = model, where, sortBy, offset = 0, limit, select }) {
-      const named = (field: string): string => fieldOf({ model: modelKey, field });
-      const rows = await find({ model, where });
-      // Without an order, callers expect that of insertion, which most databases happen to keep.
-      const by = sortBy ? named(sortBy.field) : schema.creationField(model);
-      const sign = sortBy?.direction === "desc" ? -1 : 1;
-      rows.sort((a, b) => sign * compare(a[by] ?? null, b[by] ?? null));
-      const fields = select?.length ? select.map(named) : undefined;
-      const pick = (row: Row) => Object.fromEntries(fields!.map((field) => [field, row[field]]));
-      return rows.slice(offset, offset + limit).map((row) => (fields ? pick(row) : row) as never);
+    findOne: async (target) =>
+      ((await reads.list({ ...readOf(target), offset: 0, limit: 1, takesAny: true }))[0] ??
+        null) as never,
+    async findMany({ sortBy, offset, limit, select, ...target }) {
+      const read = readOf(target);
+      const named = (field: string): string => fieldOf({ model: read.model.key, field });
+      const order = sortBy?.field
+        ? { field: named(sortBy.field), descending: sortBy.direction === "desc" }
+        : undefined;
+      const records = await reads.list({ ...read, sortBy: order, ...windowOf(offset, limit) });
+      if (!select?.length) return records as never;
+      const fields = [...select.map(named), ...Object.keys(target.join ?? {})];
+      const pick = (record: (typeof records)[number]) =>
+        fields.map((field) => [field, record[field]]);
+      return records.map((record) => Object.fromEntries(pick(record)) as never);
     },
-    count: async (target) => (await find(target)).length,
-    update: (target) => changeOne(updateOf(target, target.update)),
-    updateMany: (target) => changeAll(updateOf(target, target.update)),
-    incrementOne: (target) => changeOne(updateOf(target, target.set, target.increment)),
-    consumeOne: (target) => changeOne(deletionOf(target)),
+    async count(target) {
+      const { model, where } = readOf(target);
+      return reads.count(model, where);
+    },
+    update: async (target) => (await change(target, updateOf(target, target.update), "all")).record,
+    updateMany: async (target) =>
+      (await change(target, updateOf(target, target.update), "many")).count,
+    incrementOne: async (target) =>
+      (await change(target, updateOf(target, target.set, target.increment), "one")).record,
+    consumeOne: async (target) => (await change(target, deletion, "one")).record,
     async delete(target) {
-      if (target.where.length > 0) await changeAll(deletionOf(target));
+      if (target.where.length > 0) await change(target, deletion, "many");
     },
-    deleteMany: (target) => changeAll(deletionOf(target)),
+    deleteMany: async (target) => (await change(target, deletion, "many")).count,
   };
 }
 
-async function rowsOf(store: Store, table: Table, where: readonly Condition[], most = Infinity) {
-  const rows: Row[] = [];
-  for await (const page of store.find(table, where)) if (rows.push(...page) >= most) break;
-  return rows;
+/** Plug-ins pass on what a URL says, which may be any text. */
+function windowOf(...given: readonly [offset: unknown, limit: unknown]) {
+  const [offset, limit] = [Number(given[0] ?? 0), Number(given[1])];
+  if (!Number.isSafeInteger(offset) || offset < 0 || Math.floor(limit) !== limit || limit < 0)
+    throw new LatticeError("invalid_argument", "limit and offset must be whole numbers, from 0 on");
+  return { offset, limit };
 }
-
-/** Changes all rows that match, a page at a time, or only the first that still matches by then. */
-async function write(store: Store, schema: Schema, order: Order, most?: 1) {
-  let count = 0;
-  for await (const page of store.find(order.table, order.where)) {
-    for (const rows of most === 1 ? page.map((row) => [row]) : [page]) {
-      if (rows.length === 0) continue;
-      const result = await writeRows(store, schema, order, rows);
-      if (result.count === most) return result;
-      count += result.count;
-    }
-  }
-  return { count, rows: [] };
-}
-
-/** Deletes a row together with what refers to it, as the foreign keys of a SQL database would. */
-async function writeRows(store: Store, schema: Schema, order: Order, rows: readonly Row[]) {
-  const { table, where, change } = order;
-  const references = change.type === "delete" ? schema.referencesTo(table) : [];
-  if (references.length === 0) return store.write(rows, order);
-  const deleted: Row[] = [];
-  for (const { id = null } of rows) {
-    const row = await store.transact(async (inner) => {
-      const [found] = await rowsOf(inner, table, [equals("id", id), ...where]);
-      if (found === undefined) return undefined;
-      await inner.write([found], order);
-      for (const { table: other, field, to, onDelete } of references) {
-        if ((found[to] ?? null) === null) continue;
-        const refers = [equals(field, found[to]!)];
-        const children = { table: other, where: refers, parents: [] };
-        if (onDelete === "cascade") await write(inner, schema, { ...children, change });
-        else if (onDelete === "set null") {
-          const emptied: Change = { type: "update", set: { [field]: null }, add: {} };
-          await write(inner, schema, { ...children, change: emptied });
-        } else if ((await rowsOf(inner, other, refers, 1)).length > 0) {
-          const why = `a ${other.model} still refers to this ${table.model}: delete that first`;
-          throw new LatticeError("failed_precondition", why);
-        }
-      }
-      return found;
-    });
-    if (row !== undefined) deleted.push(row);
-  }
-  return { count: deleted.length, rows: deleted };
-}
-
-/** Orders values of one field, with `null` first. */
-function compare(a: Field, b: Field): number {
-  if (a === b) return 0;
-  if (a === null || b === null) return a === null ? -1 : 1;
-  if (typeof a === "string" && typeof b === "string") return collator.compare(a, b);
-  return Number(a) - Number(b);
-}
-
-const collator = new Intl.Collator("en");

@@ -1,13 +1,14 @@
 /** One run of a transaction. It notes its reads, and keeps its writes until `commit`. Its reads see those writes. */
 import { LatticeError } from "latticework";
 import type { Written } from "./functions.ts";
+import { matches } from "./conditions.ts";
 import {
   changed,
   digestOf,
   equals,
   hashOf,
-  matches,
   missingParent,
+  pageRowsMax,
   type Condition,
   type Found,
   type Row,
@@ -15,7 +16,7 @@ import {
   type Table,
   type Write,
 } from "./rows.ts";
-import { commit, idOf, pagesOf, type Door, type Order, type Store } from "./store.ts";
+import { commit, countOf, idOf, pagesOf, type Door, type Order, type Store } from "./store.ts";
 import { WrittenRows } from "./written-rows.ts";
 
 export class BufferedStore implements Store {
@@ -33,13 +34,20 @@ export class BufferedStore implements Store {
     this.#direct = direct;
   }
 
-  async *find(table: Table, where: readonly Condition[]): AsyncGenerator<readonly Row[]> {
+  async *find(table: Table, where: readonly Condition[]): AsyncGenerator<Found> {
     const isWritten = this.#written.get(table)?.snapshot();
-    yield this.#ownRows(table, where);
-    for await (const [search, found] of pagesOf(this.#door, table, where)) {
+    yield { rows: this.#ownRows(table, where), cursor: null };
+    for await (const [search, found] of pagesOf(this.#door, { table, where })) {
       this.#reads.push([search, found]);
-      yield found.rows.filter((row) => isWritten?.(idOf(row)) !== true);
+      yield { ...found, rows: found.rows.filter((row) => isWritten?.(idOf(row)) !== true) };
     }
+  }
+
+  /** The commit depends on a count only if that is small, since it has to lock every row that was counted. */
+  async count(table: Table, where: readonly Condition[]): Promise<number> {
+    const stored = await this.#direct.count(table, where);
+    if (stored < pageRowsMax) return countOf(this.find(table, where));
+    return stored + (this.#written.get(table)?.addedTo(where) ?? 0);
   }
 
   async write(rows: readonly Row[], order: Order): Promise<Written> {
@@ -49,7 +57,8 @@ export class BufferedStore implements Store {
     const changes = this.#changesOf(rows, order);
     const written = this.#written.get(table) ?? new WrittenRows();
     this.#written.set(table, written);
-    for (const [row, next] of changes) written.set(idOf(row), next);
+    for (const [row, next] of changes)
+      written.set(idOf(row), next, change.type === "create" ? null : row);
     const ids = changes.map(([row]) => idOf(row));
     if (ids.length > 0) this.#writes.push({ model: table.model, ids, where: [], change });
     return { count: ids.length, rows: changes.map(([row, next]) => next ?? row) };
@@ -123,7 +132,7 @@ export class BufferedStore implements Store {
   /** The rows on the nodes that this transaction has not written. The commit does not depend on this read. */
   async #storedRows(table: Table, where: readonly Condition[]): Promise<Row[]> {
     const rows: Row[] = [];
-    for await (const page of this.#direct.find(table, where)) rows.push(...page);
+    for await (const page of this.#direct.find(table, where)) rows.push(...page.rows);
     return rows.filter((row) => this.#written.get(table)?.get(idOf(row)) === undefined);
   }
 }

@@ -2,8 +2,8 @@
 import { LatticeError } from "latticework";
 import { BufferedStore } from "./buffered-store.ts";
 import type { Written } from "./functions.ts";
-import type { Condition, Row, Table } from "./rows.ts";
-import { commit, idOf, pagesOf, type Door, type Order, type Store } from "./store.ts";
+import type { Condition, Found, Row, Shortcuts, Table } from "./rows.ts";
+import { commit, countOf, idOf, pagesOf, type Door, type Order, type Store } from "./store.ts";
 import { Turns } from "./turns.ts";
 
 /** A transaction runs again while others change what it has read, for at most this long. */
@@ -23,8 +23,16 @@ export class DirectStore implements Store {
     this.#surrounding = surrounding;
   }
 
-  async *find(table: Table, where: readonly Condition[]): AsyncGenerator<readonly Row[]> {
-    for await (const [, { rows }] of pagesOf(this.#door, table, where)) yield rows;
+  async *find(
+    table: Table,
+    where: readonly Condition[],
+    shortcuts: Shortcuts = {},
+  ): AsyncGenerator<Found> {
+    for await (const [, found] of pagesOf(this.#door, { table, where, shortcuts })) yield found;
+  }
+
+  count(table: Table, where: readonly Condition[]): Promise<number> {
+    return countOf(this.find(table, where, { count: true }));
   }
 
   async write(rows: readonly Row[], order: Order): Promise<Written> {

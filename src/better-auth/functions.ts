@@ -3,17 +3,24 @@ import {
   crdt,
   defineFunction,
   internal,
+  LatticeError,
   transaction,
   type AnyFunction,
+  type Caller,
   type HandlerContext,
+  type QueryContext,
   type Shape,
 } from "latticework";
+import { matches } from "./conditions.ts";
+import { Finder, leftOutAdvice, type Reader } from "./finder.ts";
+import { applyOnDelete, type Referrers } from "./on-delete.ts";
+import { emailMark, idMark, profileOf, type AuthUser } from "./profile.ts";
+import { rowIndex } from "./row-index.ts";
 import {
   changed,
   digestOf,
   hashOf,
   keyOf,
-  matches,
   missingParent,
   type Change,
   type Condition,
@@ -23,7 +30,7 @@ import {
   type Table,
   type Write,
 } from "./rows.ts";
-import { candidatesOf, claimOf, expiryOf, termsOf, valueIn } from "./terms.ts";
+import { claimOf, expiryOf, valueIn } from "./terms.ts";
 
 /**
  * The only client that may use the rows. If your nodes have `auth`, return this from it for your web
@@ -37,8 +44,6 @@ export const authServer = {
 /** An expired row stays for this long, so that Better Auth can tell a user that a link has expired. */
 const graceMs = 60 * 60_000;
 const lifeMsMax = 3_650 * 24 * 60 * 60_000;
-/** The most rows in a page. A transaction may call ten times as many keys. */
-const pageRowsMax = 1_000;
 
 export type Commit = {
   readonly tables: readonly Table[];
@@ -67,10 +72,7 @@ const authRow = define({
     table: crdt.register<Table | null>(null),
     row: crdt.register<Row | null>(null),
   },
-  index: {
-    term: ({ table, row }) => (table.value && row.value ? termsOf(table.value, row.value) : []),
-    expiresAt: ({ table, row }) => table.value && row.value && expiryOf(table.value, row.value),
-  },
+  index: rowIndex,
   handlers: {
     /** Returns the new row, the deleted one, or `null` if the row does not meet the conditions. */
     write: internal(async (ctx, [table, where, change]: RowWrite): Promise<Row | null> => {
@@ -95,11 +97,31 @@ const authRow = define({
     }),
     /** Locks a key that holds no row, and stands for a search. */
     guard: internal((): void => undefined),
+    /** Applies `onDelete` to the rows that refer to an expired one. It runs on a key that holds no row. */
+    release: internal(
+      transaction((ctx, [{ references = [], model }, row]: [Table, Row]): Promise<void> =>
+        applyOnDelete(referrersOn(ctx), references, model, row),
+      ),
+    ),
   },
   queries: {
     read: internal(({ state: { row } }, where: readonly Condition[]): Row | null =>
       row.value !== null && matches(row.value, where) ? row.value : null,
     ),
+    profile: internal(
+      ({ state: { table, row } }): AuthUser | null =>
+        table.value && row.value && profileOf(table.value, row.value),
+    ),
+  },
+  async onExpire(ctx): Promise<void> {
+    const [table, row] = [ctx.state.table.value, ctx.state.row.value];
+    if (table?.references === undefined || row === null) return;
+    try {
+      await ctx.get(authRow, hashOf("expired", ctx.key)).release([table, row]);
+    } catch {
+      // A foreign key forbids it, or a node cannot take part yet. Better Auth ignores the row meanwhile.
+      ctx.expireIn(graceMs);
+    }
   },
 });
 
@@ -138,8 +160,6 @@ const authStore = define({
   },
 });
 
-type Reader = Pick<HandlerContext<Shape>, "caller" | "fail" | "find" | "holderOf" | "queryMany">;
-
 /** Refuses every authenticated client but the web server. A node's own calls have no principal. */
 function checkCaller({ caller: { principal = authServer.id }, fail }: Reader): void {
   if (principal !== authServer.id)
@@ -157,32 +177,58 @@ async function targetsOf(ctx: Reader, { model, ids, where }: Write) {
   return [keys.filter((_key, at) => rows[at] !== null), []] as const;
 }
 
-async function find(ctx: Reader, search: Search): Promise<Found> {
-  const { table, where } = search;
-  const id = valueIn(where, "id");
-  if (id !== undefined)
-    return found(await ctx.queryMany(authRow, [keyOf(table.model, id)], "read", where));
-  // A claim leads straight to its row, while a search asks every node, and waits for their indexes.
-  for (const fields of search.cursor === null ? table.unique : []) {
-    const [name, value] = claimOf(table, fields, (field) => valueIn(where, field));
-    const key = value === null ? undefined : await ctx.holderOf(authRow, name, value);
-    const [row] = key === undefined ? [] : await ctx.queryMany(authRow, [key], "read", where);
-    // Without a holder the search goes on, because a row may be older than the rule.
-    if (row) return found([row]);
-  }
-  const { items, cursor, leftOut } = await ctx
-    .find(authRow, candidatesOf(search), { limit: pageRowsMax })
-    .page({ query: "read", input: where, cursor: search.cursor });
-  if (leftOut !== undefined)
-    ctx.fail("failed_precondition", "some rows cannot be searched: latticework doctor says why");
-  return found(
-    items.map(({ result }) => result),
-    cursor,
-  );
+function find(ctx: Reader, search: Search): Promise<Found> {
+  return new Finder(ctx, authRow).find(search);
 }
 
-function found(results: readonly (Row | null)[], cursor?: string): Found {
-  return { rows: results.filter((row) => row !== null), cursor: cursor ?? null };
+function referrersOn(ctx: Reader & Pick<HandlerContext<Shape>, "get">): Referrers {
+  return {
+    async *find(table, where) {
+      let cursor: string | null = null;
+      do {
+        const found: Found = await find(ctx, { table, where, cursor });
+        yield found;
+        ({ cursor } = found);
+      } while (cursor !== null);
+    },
+    async write(rows, { table, where, change }) {
+      for (const { id = null } of rows)
+        await ctx.get(authRow, keyOf(table.model, id)).write([table, where, change]);
+    },
+  };
+}
+
+/**
+ * Reads a user's name and address, in a handler, a query or a task's step. Resolves with `null` if there is
+ * no such user. It checks no grant, so your function decides who may see whom.
+ * @param who an id, or an address in any case. The default is the caller's principal
+ * @example
+ * ```ts
+ * import { defineFunction } from "latticework";
+ * import { userOf } from "latticework/better-auth";
+ *
+ * export const greeter = defineFunction({
+ *   queries: { greeting: async (ctx) => `Hello, ${(await userOf(ctx))?.name ?? "guest"}` },
+ * });
+ * ```
+ */
+export async function userOf(
+  ctx: Pick<QueryContext<Shape>, "find" | "queryMany"> & { readonly caller?: Caller },
+  ...who: [] | [string | { readonly email: string } | undefined]
+): Promise<AuthUser | null> {
+  // An id that happens to be undefined must not turn into the caller's.
+  const wanted = who.length === 0 ? ctx.caller?.principal : who[0];
+  if (wanted === undefined) return null;
+  const isId = typeof wanted === "string";
+  const [user] = isId ? await ctx.queryMany(authRow, [keyOf("user", wanted)], "profile") : [];
+  if (user) return user;
+  // The options may give the table another name, which the nodes do not know.
+  const page = await ctx
+    .find(authRow, { user: isId ? idMark(wanted) : emailMark(wanted.email) }, { limit: 1 })
+    .page({ query: "profile" });
+  if (page.items.length === 0 && page.leftOut)
+    throw new LatticeError("failed_precondition", leftOutAdvice);
+  return page.items[0]?.result ?? null;
 }
 
 /**

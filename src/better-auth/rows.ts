@@ -1,4 +1,4 @@
-/** Better Auth's rows, the conditions on them, and their changes, as the web server and the nodes share them. */
+/** Better Auth's rows, the searches for them, and their changes, as the web server and the nodes share them. */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 
@@ -15,6 +15,20 @@ export type Table = {
   readonly guessable: readonly string[];
   /** The field with the date after which a row goes away. */
   readonly expiry: string | null;
+  /** If the rows expire, the foreign keys that a deletion follows, since no web server is there to do that. */
+  readonly references?: readonly Reference[];
+  /** The fields with a user's name, address and its confirmation, or `null` in other tables. 0.6.0 left it out. */
+  readonly profile?: readonly string[] | null;
+};
+
+/** A field that refers to another table, and what becomes of its row when that one's row is deleted. */
+export type Reference = {
+  readonly table: Table;
+  readonly field: string;
+  /** The model and the field that are referred to. */
+  readonly target: string;
+  readonly to: string;
+  readonly onDelete: string;
 };
 
 export type Condition = {
@@ -23,11 +37,19 @@ export type Condition = {
   readonly value: Field | readonly Field[];
   readonly connector: "AND" | "OR";
   readonly mode: "sensitive" | "insensitive";
+  /** The field's default, which counts in rows that are older than the field. */
+  readonly fallback?: Field;
 };
 
 export type Change =
   | { readonly type: "create"; readonly row: Row }
-  | { readonly type: "update"; readonly set: Row; readonly add: Readonly<Record<string, number>> }
+  | {
+      readonly type: "update";
+      readonly set: Row;
+      readonly add: Readonly<Record<string, number>>;
+      /** The values for the fields that are newer than the row. */
+      readonly defaults?: Row;
+    }
   | { readonly type: "delete" };
 
 /** A change of some rows. It takes effect only on those that meet the conditions. */
@@ -43,6 +65,34 @@ export type Search = {
   readonly table: Table;
   readonly where: readonly Condition[];
   readonly cursor: string | null;
+  /** A transaction has none, so that nodes of any version find the same rows when it commits. */
+  readonly shortcuts?: Shortcuts;
+};
+
+/** What would save work. The nodes may ignore each shortcut, and the answer shows which they have taken. */
+export type Shortcuts = {
+  /** The id that the row probably has. */
+  readonly likelyId?: string;
+  /** Asks for the rows by the time of their creation. */
+  readonly order?: {
+    readonly descending: boolean;
+    readonly offset: number;
+    readonly limit: number;
+  };
+  /** Asks for the number of rows instead of the rows. */
+  readonly count?: true;
+  /** Asks for the related rows of other tables, if the search finds exactly one row. */
+  readonly joins?: readonly Join[];
+  /** Asks which tables have rows. A query of its own would wait for nodes that lack it. */
+  readonly tables?: true;
+};
+
+/** The oldest rows of a table whose field `to` has the value of another row's field `from`. */
+export type Join = {
+  readonly table: Table;
+  readonly from: string;
+  readonly to: string;
+  readonly limit: number;
 };
 
 /** Hashes what may be secret, before it becomes part of a key, an index or a claim. */
@@ -51,7 +101,20 @@ export function hashOf(...values: readonly unknown[]): string {
 }
 
 /** One page of the rows that a search has found. */
-export type Found = { readonly rows: readonly Row[]; readonly cursor: string | null };
+export type Found = {
+  readonly rows: readonly Row[];
+  readonly cursor: string | null;
+  /** Present if the pages are in the order asked for. It says how much of the offset is done. */
+  readonly skipped?: number;
+  readonly count?: number;
+  /** For each join, the page of its search, or `null` if it was left out. */
+  readonly joined?: readonly (Found | null)[];
+  /** For each table that has rows, the names of the fields in its newest one. */
+  readonly tables?: readonly (readonly [model: string, fields: readonly string[]])[];
+};
+
+/** The most rows in a page. A transaction may call ten times as many keys. */
+export const pageRowsMax = 1_000;
 
 /** A hash that changes whenever the rows of a page do. */
 export function digestOf({ rows, cursor }: Found): string {
@@ -61,7 +124,36 @@ export function digestOf({ rows, cursor }: Found): string {
 }
 
 export function keyOf(model: string, id: Field): string {
-  return `${model}/${hashOf(String(id))}`;
+  return `${model}/${hashOf(textOf(id))}`;
+}
+
+/** A value as text. Web servers of 0.6.0 store objects too, on which `String` may throw. */
+export function textOf(value: unknown): string {
+  return typeof value === "string" ? value : JSON.stringify(value ?? null);
+}
+
+const isoDate = /^([+-]\d\d)?\d{4}-\d\d-\d\dT[\d:.]+Z$/i;
+
+export function isDate(value: Field): boolean {
+  return typeof value === "string" && isoDate.test(value);
+}
+
+/** The size of a number or a date, also of a number that is stored as text. Anything else is `NaN`. */
+export function sizeOf(value: Field): number {
+  if (typeof value !== "string") return typeof value === "number" ? value : NaN;
+  return /^\s*[+-]?[\d.]+\s*$/.test(value) ? Number(value) : Date.parse(value);
+}
+
+/** Makes `email_verified` and `emailVerified` the same. */
+export function plainName(field: string): string {
+  return field.replaceAll("_", "").toLowerCase();
+}
+
+/** The search for what a join adds to a row, or `null` if that refers to nothing. */
+export function joinedSearch({ table, from, to, limit }: Join, row: Row): Search | null {
+  const value = row[from] ?? null;
+  const shortcuts = { order: { descending: false, offset: 0, limit: Math.max(1, limit) } };
+  return value === null ? null : { table, where: [equals(to, value)], cursor: null, shortcuts };
 }
 
 export function missingParent({ model }: Table): string {
@@ -72,43 +164,12 @@ export function equals(field: string, value: Field): Condition {
   return { field, operator: "eq", value, connector: "AND", mode: "sensitive" };
 }
 
-/** Whether a row meets all conditions with `AND`, and one of those with `OR`, as in Better Auth's SQL adapters. */
-export function matches(row: Row, where: readonly Condition[]): boolean {
-  const choices = where.filter(({ connector }) => connector === "OR");
-  return (
-    where.every((condition) => condition.connector === "OR" || holds(row, condition)) &&
-    (choices.length === 0 || choices.some((condition) => holds(row, condition)))
-  );
-}
-
-function holds(row: Row, { field, operator, value, mode }: Condition): boolean {
-  const fold = (text: Field): Field =>
-    mode === "insensitive" && typeof text === "string" ? text.toLowerCase() : text;
-  const own = fold(row[field] ?? null);
-  if (operator === "in" || operator === "not_in")
-    return [value].flat().some((item) => fold(item) === own) === (operator === "in");
-  const other = fold(value as Field);
-  if (operator === "eq" || operator === "ne") return (own === other) === (operator === "eq");
-  return own !== null && other !== null && comparisons[operator]!(own, other);
-}
-
-type Present = NonNullable<Field>;
-
-const comparisons: Readonly<Record<string, (own: Present, other: Present) => boolean>> = {
-  lt: (own, other) => own < other,
-  lte: (own, other) => own <= other,
-  gt: (own, other) => own > other,
-  gte: (own, other) => own >= other,
-  contains: (own, other) => String(own).includes(String(other)),
-  starts_with: (own, other) => String(own).startsWith(String(other)),
-  ends_with: (own, other) => String(own).endsWith(String(other)),
-};
-
 /** The row after a change, or `null` if it is deleted. */
 export function changed(row: Row | null, change: Change): Row | null {
   if (change.type !== "update") return change.type === "create" ? change.row : null;
+  const whole = { ...change.defaults, ...row };
   const sums = Object.entries(change.add).map(
-    ([field, amount]) => [field, Number(row?.[field] ?? 0) + amount] as const,
+    ([field, amount]) => [field, (sizeOf(whole[field] ?? 0) || 0) + amount] as const,
   );
-  return { ...row, ...Object.fromEntries(sums), ...change.set };
+  return { ...whole, ...Object.fromEntries(sums), ...change.set };
 }

@@ -3,11 +3,14 @@ import type { Commit, Committed, Written } from "./functions.ts";
 import {
   hashOf,
   keyOf,
+  pageRowsMax,
+  textOf,
   type Change,
   type Condition,
   type Found,
   type Row,
   type Search,
+  type Shortcuts,
   type Table,
 } from "./rows.ts";
 
@@ -28,7 +31,8 @@ export interface Order {
 
 export interface Store {
   /** Yields the rows that match, a page at a time. */
-  find(table: Table, where: readonly Condition[]): AsyncIterable<readonly Row[]>;
+  find(table: Table, where: readonly Condition[], shortcuts?: Shortcuts): AsyncIterable<Found>;
+  count(table: Table, where: readonly Condition[]): Promise<number>;
   /**
    * Changes those of the rows that still match.
    * @returns their number and, if only one row was given, that row as `authRow` returns it
@@ -38,20 +42,34 @@ export interface Store {
   transact<T>(work: (store: Store) => Promise<T>, undo?: () => void): Promise<T>;
 }
 
-export const idOf = (row: Row): string => String(row["id"]);
+export const idOf = (row: Row): string => textOf(row["id"]);
 
 export async function* pagesOf(
   door: Door,
-  table: Table,
-  where: readonly Condition[],
+  first: Omit<Search, "cursor">,
 ): AsyncGenerator<readonly [Search, Found]> {
-  let cursor: string | null = null;
-  do {
-    const search: Search = { table, where, cursor };
-    const found = await door(hashOf(table.model, where)).find(search);
+  const node = door(hashOf(first.table.model, first.where));
+  for (let search: Search = { ...first, cursor: null }; ;) {
+    const found = await node.find(search);
     yield [search, found];
-    ({ cursor } = found);
-  } while (cursor !== null);
+    if (found.cursor === null) return;
+    search = { ...search, cursor: found.cursor, ...shortcutsAfter(search, found) };
+  }
+}
+
+/** Pages in an order grow, because the index may have far more candidates than matches. */
+function shortcutsAfter({ shortcuts }: Search, { skipped }: Found): Pick<Search, "shortcuts"> {
+  if (shortcuts === undefined) return {};
+  const { order } = shortcuts;
+  if (order === undefined || skipped === undefined) return { shortcuts: {} };
+  const limit = Math.min(pageRowsMax, 4 * (order.offset - skipped + order.limit));
+  return { shortcuts: { order: { ...order, offset: 0, limit } } };
+}
+
+export async function countOf(pages: AsyncIterable<Found>): Promise<number> {
+  let sum = 0;
+  for await (const { count, rows } of pages) sum += count ?? rows.length;
+  return sum;
 }
 
 export function commit(door: Door, all: Commit): Promise<Committed> {

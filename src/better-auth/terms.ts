@@ -3,10 +3,18 @@
  * hash of its table, field and value. It depends on no list of fields, so a later version of Better Auth
  * or a new plug-in can look up old rows by any of them.
  */
-import { hashOf, type Condition, type Field, type Row, type Search, type Table } from "./rows.ts";
-
-/** Dates are compared by range, and would only fill the index. */
-const isoDate = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
+import { holds } from "./conditions.ts";
+import {
+  hashOf,
+  isDate,
+  sizeOf,
+  textOf,
+  type Condition,
+  type Field,
+  type Row,
+  type Search,
+  type Table,
+} from "./rows.ts";
 
 export function termsOf(table: Table, row: Row): string[] {
   const terms = Object.entries(row).map(([field, value]) => termOf(table, field, value));
@@ -16,13 +24,13 @@ export function termsOf(table: Table, row: Row): string[] {
 /** Case is left out of a term, so that it serves both modes. */
 function termOf({ model, guessable }: Table, field: string, value: Field): string | undefined {
   if (guessable.includes(field) || value === null || typeof value === "boolean") return undefined;
-  const text = String(value);
-  return isoDate.test(text.toUpperCase()) ? undefined : hashOf(model, field, text.toLowerCase());
+  // Dates are compared by range, and would only fill the index.
+  return isDate(value) ? undefined : hashOf(model, field, textOf(value).toLowerCase());
 }
 
 /** When a row expires, in milliseconds since the epoch. */
 export function expiryOf({ expiry }: Table, row: Row): number | null {
-  const at = expiry === null ? NaN : Date.parse(String(row[expiry]));
+  const at = expiry === null ? NaN : sizeOf(row[expiry] ?? null);
   return Number.isNaN(at) ? null : at;
 }
 
@@ -63,9 +71,10 @@ export function candidatesOf({ table, where }: Search) {
 
 /** The terms of which a row has one if it meets one of the conditions, unless the index cannot tell. */
 function anyOf(table: Table, conditions: readonly Condition[]): string[] | undefined {
-  const terms = conditions.flatMap(({ field, operator, value }) =>
-    operator === "eq" || operator === "in"
-      ? [value].flat().map((item) => termOf(table, field, item))
+  // A row that is older than a field has no term for it, although its default may match.
+  const terms = conditions.flatMap((one) =>
+    (one.operator === "eq" || one.operator === "in") && !holds({}, one)
+      ? [one.value].flat().map((item) => termOf(table, one.field, item))
       : [undefined],
   );
   return conditions.length > 0 && terms.every((term) => term !== undefined) ? terms : undefined;

@@ -1,10 +1,19 @@
 /** The rows of one table that a transaction has written, with an index of their values. */
-import { matches, type Condition, type Row } from "./rows.ts";
+import { holds, matches } from "./conditions.ts";
+import { textOf, type Condition, type Row } from "./rows.ts";
 import { isExact } from "./terms.ts";
 
+interface Entry {
+  /** The row as it is now, or `null` if it is deleted. */
+  readonly row: Row | null;
+  /** The row as the nodes have it, or `null` if it is new. */
+  readonly stored: Row | null;
+  /** The number of rows that were written before this one. */
+  readonly position: number;
+}
+
 export class WrittenRows {
-  /** The rows by id, each with the number of rows that were written before it. A deleted row is `null`. */
-  readonly #entries = new Map<string, { readonly row: Row | null; readonly position: number }>();
+  readonly #entries = new Map<string, Entry>();
   /** For each field and value, the ids of the rows that have or had it. */
   readonly #ids = new Map<string, Set<string>>();
 
@@ -12,11 +21,11 @@ export class WrittenRows {
     return this.#entries.get(id)?.row;
   }
 
-  set(id: string, row: Row | null): void {
-    const position = this.#entries.get(id)?.position ?? this.#entries.size;
-    this.#entries.set(id, { row, position });
+  set(id: string, row: Row | null, before: Row | null): void {
+    const first = this.#entries.get(id) ?? { stored: before, position: this.#entries.size };
+    this.#entries.set(id, { ...first, row });
     for (const pair of Object.entries(row ?? {})) {
-      const name = JSON.stringify(pair);
+      const name = nameOf(...pair);
       this.#ids.set(name, (this.#ids.get(name) ?? new Set<string>()).add(id));
     }
   }
@@ -27,12 +36,22 @@ export class WrittenRows {
     return (id) => (this.#entries.get(id)?.position ?? Infinity) < size;
   }
 
+  /** By how much these writes change the number of rows that match. */
+  addedTo(where: readonly Condition[]): number {
+    const count = (row: Row | null): number => Number(row !== null && matches(row, where));
+    let sum = 0;
+    for (const { row, stored } of this.#entries.values()) sum += count(row) - count(stored);
+    return sum;
+  }
+
   matching(where: readonly Condition[]): Row[] {
     const [fewest] = where
-      .filter((condition) => isExact(condition) && condition.value !== null)
-      .map(({ field, value }) => this.#ids.get(JSON.stringify([field, value])) ?? new Set<string>())
+      .filter((condition) => isExact(condition) && !holds({}, condition))
+      .map(({ field, value }) => this.#ids.get(nameOf(field, value)) ?? new Set<string>())
       .sort((a, b) => a.size - b.size);
     const rows = [...(fewest ?? this.#entries.keys())].map((id) => this.get(id) ?? null);
     return rows.filter((row): row is Row => row !== null && matches(row, where));
   }
 }
+
+const nameOf = (field: string, value: unknown): string => `${field}\t${textOf(value)}`;

@@ -7,4 +7,5 @@
 export type {} from "./main.ts";
 
 export { latticeworkAdapter, type AuthHost } from "../better-auth/adapter.ts";
-export { authFunctions, authServer, type AuthFunctions } from "../better-auth/functions.ts";
+export { authFunctions, authServer, userOf, type AuthFunctions } from "../better-auth/functions.ts";
+export type { AuthUser } from "../better-auth/profile.ts";

@@ -3,7 +3,7 @@ import type { TestContext } from "node:test";
 import { betterAuth, type BetterAuthOptions } from "better-auth";
 import { organization } from "better-auth/plugins";
 import { crdt, defineFunction } from "latticework";
-import { authFunctions, authServer, latticeworkAdapter } from "latticework/better-auth";
+import { authFunctions, authServer, latticeworkAdapter, userOf } from "latticework/better-auth";
 import { createTestCluster } from "latticework/testing";
 
 export type Untyped = Record<string, (input: unknown) => Promise<unknown>>;
@@ -16,9 +16,17 @@ const counter = defineFunction({
   queries: { count: (ctx) => ctx.state.count.value },
 });
 
+const people = defineFunction({
+  queries: {
+    me: (ctx) => userOf(ctx),
+    find: (ctx, { id, email }: { id?: string; email?: string }) =>
+      userOf(ctx, email === undefined ? id : { email }),
+  },
+});
+
 export async function open(t: TestContext, more: BetterAuthOptions = {}) {
   const cluster = await createTestCluster({
-    functions: { ...authFunctions, counter },
+    functions: { ...authFunctions, counter, people },
     // A user's token is a name, and the time until which the nodes trust it.
     auth({ token = "" }) {
       const [id = "", until] = token.split(" ");
@@ -73,7 +81,31 @@ export async function open(t: TestContext, more: BetterAuthOptions = {}) {
   };
 }
 
-export const readCountOf = ({ nodes }: Awaited<ReturnType<typeof open>>["cluster"]): number =>
+type Cluster = Awaited<ReturnType<typeof open>>["cluster"];
+
+export const readCountOf = ({ nodes }: Cluster): number =>
   nodes
     .flatMap((node) => node.stats({ function: "authRow" }).functions)
     .reduce((sum, { calls }) => sum + calls, 0);
+
+/** Stores rows as a web server of 0.6.0 does, which checks no value. */
+export function storeUnchecked(
+  { client }: Cluster,
+  model: string,
+  ...rows: Record<string, unknown>[]
+) {
+  const table = {
+    model,
+    unique: [],
+    guessable: [],
+    expiry: model === "session" ? "expiresAt" : null,
+  };
+  const writes = rows.map((row) => ({
+    model,
+    ids: [row["id"]],
+    where: [],
+    change: { type: "create", row },
+  }));
+  const store = client.get("authStore", "any") as unknown as Untyped;
+  return store["commit"]!({ tables: [table], reads: [], parents: [], writes, returns: false });
+}

@@ -1,0 +1,176 @@
+/** Answers searches on a node, by the cheapest way that each allows. */
+import type {
+  AnyFunction,
+  Condition as OnIndex,
+  HandlerContext,
+  LeftOut,
+  Shape,
+} from "latticework";
+import { creationsIn, markedOf, type Marked } from "./marks.ts";
+import type { rowIndex } from "./row-index.ts";
+import {
+  joinedSearch,
+  keyOf,
+  pageRowsMax,
+  type Condition,
+  type Field,
+  type Found,
+  type Row,
+  type Search,
+} from "./rows.ts";
+import { candidatesOf, claimOf, valueIn } from "./terms.ts";
+
+export type Reader = Pick<
+  HandlerContext<Shape>,
+  "caller" | "fail" | "find" | "holderOf" | "queryMany" | "total"
+>;
+
+type RowFunction = Omit<AnyFunction, "queries"> & {
+  readonly index: typeof rowIndex;
+  readonly queries: { read(ctx: never, where: readonly Condition[]): Row | null };
+};
+
+type Candidates = {
+  readonly term?: string | OnIndex<string>;
+  readonly mark?: OnIndex<string>;
+  readonly created?: OnIndex<string>;
+};
+
+/** A row is joined only if all is shorter than this. Even at three bytes a character, a result holds it. */
+const joinedCharactersMax = 300_000;
+
+export const leftOutAdvice = "some rows cannot be searched: latticework doctor says why";
+
+export class Finder {
+  readonly #ctx: Reader;
+  readonly #rows: RowFunction;
+
+  constructor(ctx: Reader, rows: RowFunction) {
+    this.#ctx = ctx;
+    this.#rows = rows;
+  }
+
+  async find(search: Search): Promise<Found> {
+    if (search.shortcuts?.tables) {
+      const tables = await this.#tables().catch(passOverOldNodes);
+      return { rows: [], cursor: null, ...(tables && { tables }) };
+    }
+    const found = (await this.#byKey(search)) ?? (await this.#byIndex(search));
+    const [row, joins = []] = [found.rows[0], search.shortcuts?.joins];
+    if (found.rows.length !== 1 || joins.length === 0) return found;
+    const searches = joins.map((join) => joinedSearch(join, row!));
+    const joined = await Promise.all(searches.map(async (one) => one && this.find(one)));
+    const whole = { ...found, joined };
+    return JSON.stringify(whole).length > joinedCharactersMax ? found : whole;
+  }
+
+  async #tables(): Promise<[model: string, fields: string[]][]> {
+    const tables: [string, string[]][] = [];
+    for (let lt = "\u{10FFFF}"; ;) {
+      const options = { order: "created", descending: true, limit: 1 } as const;
+      const where = refusedByOldNodes({ created: { lt } });
+      const [match] = (await this.#ctx.find(this.#rows, where, options).page()).items;
+      if (match === undefined) return tables;
+      const model = match.values.created!.replace(/\t[^\t]*$/, "");
+      const [row] = await this.#ctx.queryMany(this.#rows, [match.key], "read", []);
+      if (!row) continue;
+      tables.push([model, Object.keys(row)]);
+      lt = creationsIn(model).prefix;
+    }
+  }
+
+  /** An id or a claim leads straight to its row, while a search asks every node, and waits for their indexes. */
+  async #byKey({ table, where, cursor, shortcuts }: Search): Promise<Found | undefined> {
+    const read = async (key: string | undefined): Promise<Found | undefined> => {
+      const [row] = key ? await this.#ctx.queryMany(this.#rows, [key], "read", where) : [];
+      return row ? { rows: [row], cursor: null } : undefined;
+    };
+    const withId = (id: Field) => read(keyOf(table.model, id));
+    const id = valueIn(where, "id");
+    if (id !== undefined) return (await withId(id)) ?? { rows: [], cursor: null };
+    if (cursor !== null) return undefined;
+    let found = shortcuts?.likelyId === undefined ? undefined : await withId(shortcuts.likelyId);
+    for (const fields of table.unique) {
+      const [name, value] = claimOf(table, fields, (field) => valueIn(where, field));
+      if (value !== null) found ??= await read(await this.#ctx.holderOf(this.#rows, name, value));
+    }
+    // Without a holder the search goes on, because a row may be older than the rule.
+    return found;
+  }
+
+  async #byIndex(search: Search): Promise<Found> {
+    const { shortcuts, cursor } = search;
+    // Terms cannot go on from a cursor that has an order.
+    if (cursor !== null && shortcuts?.order) return this.#byMarks(search);
+    const found = shortcuts && (await this.#byMarks(search).catch(passOverOldNodes));
+    return found ?? this.#page(search, candidatesOf(search), { limit: pageRowsMax });
+  }
+
+  async #byMarks(search: Search): Promise<Found> {
+    const { table, shortcuts: { count, order } = {} } = search;
+    const marked = markedOf(search);
+    const { wanted, unwanted, isExact } = marked;
+    if (count && isExact) {
+      const [all, others = 0] = await Promise.all([
+        this.#count(wanted ? { mark: wanted } : { term: table.model }),
+        unwanted && this.#count({ mark: { ...wanted, ...unwanted } }),
+      ]);
+      return { rows: [], cursor: null, count: Math.max(0, all - others) };
+    }
+    const narrow = narrowed(search, marked);
+    if (order === undefined)
+      return this.#page(search, narrow ?? candidatesOf(search), { limit: pageRowsMax });
+    const skipped = isExact && unwanted === undefined ? order.offset : 0;
+    const limit = Math.min(pageRowsMax, order.offset - skipped + order.limit);
+    const options = { order: "created", descending: order.descending, offset: skipped, limit };
+    const where = { ...narrow, created: creationsIn(table.model) };
+    return { ...(await this.#page(search, where, options)), skipped };
+  }
+
+  async #page({ where, cursor }: Search, candidates: Candidates, options: object): Promise<Found> {
+    const page = await this.#ctx
+      .find(this.#rows, refusedByOldNodes(candidates), options)
+      .page({ query: "read", input: where, cursor });
+    this.#checkWhole(page);
+    const rows = page.items.map(({ result }) => result).filter((row) => row !== null);
+    return { rows, cursor: page.cursor ?? null };
+  }
+
+  async #count(where: Candidates): Promise<number> {
+    const total = await this.#ctx.total(this.#rows, { where: refusedByOldNodes(where) });
+    this.#checkWhole(total);
+    return total.count;
+  }
+
+  #checkWhole({ leftOut }: { readonly leftOut?: LeftOut }): void {
+    if (leftOut !== undefined) this.#ctx.fail("failed_precondition", leftOutAdvice);
+  }
+}
+
+/** The conditions on the index that say more than the table's name. A node reads least if there is only one. */
+function narrowed(search: Search, { wanted, isExact }: Marked): Candidates | undefined {
+  const { term } = candidatesOf(search);
+  const terms = term === search.table.model ? undefined : { term };
+  return wanted ? { mark: wanted, ...(!isExact && terms) } : terms;
+}
+
+/**
+ * A search would wait for a node of 0.6.0, which has neither marks nor times of creation. With an empty
+ * `notIn`, which changes no result, that node refuses it at once.
+ */
+function refusedByOldNodes(where: Candidates): Candidates {
+  const { mark, created } = where;
+  if (created) return { ...where, created: { ...created, notIn: [] } };
+  if (mark === undefined) return where;
+  // Beside a bare `all`, the `notIn` would be a further condition.
+  const { all = [], ...others } = mark;
+  const same = Object.keys(others).length > 0 ? mark : { all: all.slice(1), in: all.slice(0, 1) };
+  return { ...where, mark: { ...same, notIn: [] } };
+}
+
+/** The second code comes from a node of 0.6.0 to which these functions were deployed. */
+function passOverOldNodes(error: unknown): undefined {
+  const { code } = error as { code?: unknown };
+  if (code !== "failed_precondition" && code !== "invalid_argument") throw error;
+  return undefined;
+}

@@ -1,0 +1,33 @@
+/** Checks the installed Better Auth. Named imports would fail with a `SyntaxError` in a version that lacks one. */
+import * as context from "@better-auth/core/context";
+import * as adapters from "better-auth/adapters";
+import { LatticeError } from "latticework";
+import { warn } from "./warn.ts";
+
+export type Library = Pick<
+  typeof context,
+  "getCurrentAdapter" | "tryGetCurrentAuthEndpointContext"
+> &
+  Pick<typeof adapters, "createAdapterFactory">;
+
+/** From this version on, Better Auth drops the `after` hooks of a transaction's discarded run. */
+const oldestSound = "1.7.8";
+
+/** @throws LatticeError `failed_precondition` if the installed version cannot work */
+export function checkedLibrary(): Library {
+  const library = { ...context, ...adapters };
+  const found: Partial<typeof library> = library;
+  const version = found.getBetterAuthVersion?.();
+  const installed =
+    version === undefined ? "this version of Better Auth" : `Better Auth ${version}`;
+  const advice = `Upgrade to ${oldestSound} or later: npm install better-auth@latest`;
+  if (!found.createAdapterFactory || !found.tryGetCurrentAuthEndpointContext) {
+    const why = `latticework/better-auth does not work with ${installed}. ${advice}`;
+    throw new LatticeError("failed_precondition", why);
+  }
+  if (oldestSound.localeCompare(version ?? "", "en", { numeric: true }) > 0) {
+    const why = `with ${installed}, racing sign-ups can run their after hooks twice`;
+    warn(`${why}. ${advice}`);
+  }
+  return library;
+}
