@@ -28,4 +28,9 @@ test("an account outlasts a crash, and only the web server can read it", async (
 
   const asUser = (await databaseOf(user.id))({});
   await assert.rejects(asUser.findMany({ model: "session" }), { code: "permission_denied" });
+
+  const lookUp = async (token: string) =>
+    (await cluster.connect({ auth: token })).get("users", body.email).read();
+  assert.equal((await lookUp(process.env["OPERATOR_TOKEN"]!))?.id, user.id);
+  await assert.rejects(lookUp(await sign(user.id, "1d")), { code: "permission_denied" });
 });

@@ -12,6 +12,8 @@ const create = () =>
     baseURL: process.env["BETTER_AUTH_URL"] ?? local,
     database: latticeworkAdapter(httpClient({ nodes, auth: () => sign(authServer.id) })),
     emailAndPassword: { enabled: true },
+    // With joins, checking a session is one request to the nodes.
+    advanced: { database: { joins: true } },
   });
 
 let auth: ReturnType<typeof create> | undefined;
