@@ -6,6 +6,7 @@ import { copiesBench, copiesName } from "./copies-bench.ts";
 import { flightsBench } from "./flights-bench.ts";
 import { benchNameOf, scaleOutBench } from "./scale-out/bench.ts";
 import { layoutNames } from "./scale-out/layouts.ts";
+import { signInAgainst } from "./sign-in-bench.ts";
 import { coldReadsAgainst, coldReadsName } from "./stored-keys/bench.ts";
 import { taskStepsAgainst, taskStepsName } from "./task-benches.ts";
 
@@ -18,6 +19,7 @@ export const comparisons: Readonly<Record<string, (commit: string) => ClusterBen
   "passing-time": passingTimeAgainst,
   "calling-timers": callingTimersAgainst,
   flights: flightsBench,
+  "sign-in": signInAgainst,
   [coldReadsName]: coldReadsAgainst,
   [copiesName]: copiesBench,
   [taskStepsName]: taskStepsAgainst,

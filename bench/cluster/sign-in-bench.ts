@@ -3,7 +3,7 @@ import type { ClusterBench, Target } from "../lib/cluster-bench.ts";
 import { closed } from "../lib/load.ts";
 
 const [few, many] = ["users-1000", "users-100000"] as const;
-const loads = ["signing in", "checking a session"].map((operation) =>
+const loads = ["signing in", "checking a session", "the admin's first page"].map((operation) =>
   closed(16, { operation, callCount: 500 }),
 );
 
@@ -23,3 +23,23 @@ export const signInBench: ClusterBench = {
     atMost: 1.2,
   })),
 };
+
+/** The admin's page is left out, because 0.6.0 reads all users for it. */
+export function signInAgainst(commit: string): ClusterBench {
+  const [own, other, compared] = ["tree-users", "baseline-users", loads.slice(0, 2)] as const;
+  return {
+    ...signInBench,
+    title: `Better Auth among 1,000 users, beside ${commit}`,
+    subjects: [own, other],
+    references: [other],
+    loads: compared,
+    targets: compared.map((load): Target => ({
+      name: "sign-in",
+      says: `the nodes' processor time for ${load.operation}, beside ${commit}`,
+      measured: "serverUsPerCall",
+      of: [own, load],
+      to: [other, load],
+      atMost: load.operation === "signing in" ? 1 : 1 / 3,
+    })),
+  };
+}

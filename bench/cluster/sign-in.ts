@@ -1,7 +1,7 @@
 /** Three nodes that hold the users of Better Auth, which runs in the load generator. */
 import assert from "node:assert/strict";
 import { betterAuth } from "better-auth";
-import { bearer } from "better-auth/plugins";
+import { admin, bearer } from "better-auth/plugins";
 import { authFunctions, latticeworkAdapter, type AuthHost } from "latticework/better-auth";
 import { httpClient } from "latticework/http";
 import { until } from "../../scripts/cluster/until.ts";
@@ -15,6 +15,8 @@ const password = "the same for everybody";
 /** The users of one transaction while a node is filled. */
 const batchCount = 50;
 const copyTimeoutMs = 600_000;
+
+const adminId = "user0";
 
 const emailOf = (at: number): string => `user${at}@example.org`;
 const tokenOf = (at: number): string => `token${at}`;
@@ -38,6 +40,12 @@ export const withUsers = (userCount: number): Subject => ({
         const headers = new Headers({ authorization: `Bearer ${tokenOf(anybody())}` });
         assert.ok(await auth.api.getSession({ headers }));
       },
+      async "the admin's first page"() {
+        const headers = new Headers({ authorization: `Bearer ${tokenOf(0)}` });
+        const query = { limit: 10, sortBy: "createdAt", sortDirection: "desc" } as const;
+        const page = await auth.api.listUsers({ headers, query });
+        assert.deepEqual([page.users.length, page.total], [10, userCount]);
+      },
     };
     // The nodes that have joined are still building their indexes. Each try waits for them too.
     const signsIn = () => calls["signing in"]!("").then(Boolean, () => false);
@@ -52,7 +60,8 @@ function authOn(host: AuthHost) {
     baseURL: "http://127.0.0.1",
     secret: "a secret of at least thirty-two characters",
     database: latticeworkAdapter(host),
-    plugins: [bearer()],
+    plugins: [bearer(), admin({ adminUserIds: [adminId] })],
+    advanced: { database: { joins: true } },
     emailAndPassword: {
       enabled: true,
       // Hashing costs the same among any number of users, and would hide all else.
@@ -71,8 +80,9 @@ async function fill(auth: ReturnType<typeof authOn>, userCount: number): Promise
   const addBatch = (batch: number) =>
     adapter.transaction(async ({ create }) => {
       for (let at = batch * batchCount; at < (batch + 1) * batchCount; at++) {
-        const data = { name: `User ${at}`, email: emailOf(at) };
-        const { id: userId } = await create<typeof data, { id: string }>({ model: "user", data });
+        const userId = `user${at}`;
+        const data = { id: userId, name: `User ${at}`, email: emailOf(at) };
+        await create({ model: "user", data, forceAllowId: true });
         const account = { userId, accountId: userId, providerId: "credential", password };
         await create({ model: "account", data: account });
         await create({ model: "session", data: { userId, token: tokenOf(at), expiresAt } });

@@ -118,6 +118,8 @@ const subjects = {
   words: [1, async () => (await import("../cluster/words.ts")).searchedByWords],
   "users-1000": [3, users(1_000)],
   "users-100000": [3, users(100_000)],
+  "tree-users": [3, users(1_000), "tree"],
+  "baseline-users": [3, users(1_000), "baseline"],
   tracker: [3, async () => (await import("../cluster/live-lists/tracker.ts")).tracker],
   realworld: [1, async () => (await sites()).onLatticework],
   "realworld-postgres": [1, async () => (await sites()).onPostgres],
