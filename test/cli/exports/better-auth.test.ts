@@ -20,6 +20,8 @@ for (const name of sampleNames) {
       const { folder, visit } = await copySample(t, name);
       await using node = await startNode(nodeOptions);
       const words = ["state", verb, path.join(folder, file), "--node", node.address];
+      // From 0.7.0 on, a file beside an export says that it is whole.
+      if (verb === "import" && name !== "0.6.0") words.push("--prune", "--yes");
       const { how, stderr } = await runCli(words);
       assert.equal(how, 0, stderr);
       await assertRowsWork(node, visit);

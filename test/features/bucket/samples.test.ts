@@ -26,6 +26,7 @@ for (const [sample, format] of [
   ["0.5.0", 12],
   ["0.6.0", 12],
   ["0.6.0-one-partition", 12],
+  ["0.7.0", 12],
 ] as const) {
   test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
     const functions = functionsThat({ isOpen: true });

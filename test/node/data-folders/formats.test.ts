@@ -40,7 +40,7 @@ async function formatsOf(sample: string): Promise<string[]> {
 const kindFormats = await formatsOf(".");
 const eventFormats = await formatsOf("events-and-texts");
 const taskFormats = await formatsOf("tasks");
-const releaseSamples = ["0.5.0", "0.6.0", "0.6.0-one-partition"];
+const releaseSamples = ["0.5.0", "0.6.0", "0.6.0-one-partition", "0.7.0"];
 const coldSamples = ["cold-keys/format-3", "cold-keys/0.3.0", "cold-keys/format-4"];
 const partSamples = ["image-parts/format-3", "image-parts/format-4"];
 
