@@ -16,7 +16,7 @@ import type { NodeEvent } from "../../src/runtime/diagnostics/node-event.ts";
 import { nextTemplate } from "../../src/cli/init/next-template.ts";
 import { reactTemplate } from "../../src/cli/init/react-template.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
-import { readSnippets } from "../support/read-snippets.ts";
+import { readBlocks, readSnippets } from "../support/read-snippets.ts";
 import { isBroken, linksIn } from "./links.ts";
 import { statedLimits } from "./stated-limits.ts";
 
@@ -185,6 +185,19 @@ test("a block whose name has a folder is an excerpt of the Next.js template", ()
   assert.ok(excerpts.length > 0);
   for (const { name, code } of excerpts)
     assert.ok(unindented(files[name]).includes(unindented(code.replace(/.*\n/, ""))), code);
+});
+
+test("the examples define strict functions, unless a comment on the line says lenient", () => {
+  const definitions = ["README.md", ...["docs", "docs/guide"].flatMap(pagesIn)].flatMap((page) =>
+    readBlocks(path.join(repositoryRoot, page))
+      .flatMap(({ code }) => code.match(/^.*\bdefineFunction[(.<].*$/gm) ?? [])
+      .map((line) => `${page}: ${line}`),
+  );
+  assert.ok(definitions.length > 10);
+  assert.deepEqual(
+    definitions.filter((line) => !/\.with\(\{ strict: true|\/\/.*lenient/.test(line)),
+    [],
+  );
 });
 
 test("every npm script that a page names exists", () => {
