@@ -64,7 +64,7 @@ function isToBeSent(line: ReadLine, { refused, warned, admits }: CopyingIn): boo
 }
 
 async function* jsonLinesOf({ path, bytes, edit = cleaned }: CopyingIn): AsyncGenerator<Batch> {
-  let isChecked = false;
+  let [isChecked, hasFunctions] = [false, false];
   for await (const { first, texts, bytesRead } of linesOf(path, bytes)) {
     const lines = texts
       .map((text, at): ReadLine => ({
@@ -74,8 +74,16 @@ async function* jsonLinesOf({ path, bytes, edit = cleaned }: CopyingIn): AsyncGe
       .filter(({ text, problems }) => text !== "" || problems !== undefined);
     if (!isChecked) checkBeginning(path, lines);
     isChecked ||= lines.length > 0;
-    yield { lines, bytesRead };
+    hasFunctions ||= lines.some(({ text }) => /"function"\s*:/.test(text));
+    yield { lines: hasFunctions ? lines : lines.map(rejectedIfRow), bytesRead };
   }
+}
+
+/** In a file that names no function, a line of JSON is probably a row, whose flag is missing. */
+function rejectedIfRow(line: ReadLine): ReadLine {
+  const message =
+    "the lines name no function: if they are a table's rows, add --function NAME --key COLUMN";
+  return /^\[?\{\s*"/.test(line.text) ? { ...line, problems: [{ message }] } : line;
 }
 
 /** Stands for a line that `linesOf` could not decode. */
@@ -102,13 +110,6 @@ function checkBeginning(path: string, lines: readonly Line[]): void {
       `${path}, line ${lines[0].number}: this record spans several lines; ${way}`,
     );
   }
-  if (
-    /^\[?\{\s*"/.test(lines[0]?.text ?? "") &&
-    !lines.some(({ text }) => /"function"\s*:/.test(text))
-  )
-    throw new UsageError(
-      `the lines of ${path} name no function: if they are a table's rows, add --function NAME --key COLUMN`,
-    );
   const hasJson = lines.some(({ text }) => text.includes('"function":') || /^[[{]/.test(text));
   if (!hasJson && lines.length > 1 && lines.some(({ text }) => /[,;|\t]/.test(text)))
     throw new UsageError(

@@ -110,7 +110,8 @@ test("the command names each doubtful column of a dump once, and loads it with t
       assert.deepEqual(await node.get("link", key).read(), row, `${dump}, key ${key}`);
 
     if (dump !== dumps[2]) continue;
-    assert.match((await load()).stderr, /name no function.*--function NAME/);
+    const flagless = await load();
+    assert.match(`${flagless.how} ${flagless.stderr}`, /^1 .*name no function.*--function NAME/s);
     const line = String.raw`{"function":"link","key":"5","state":{"row":{"title":"a\\nb"}}}`;
     const { how, stderr } = await runCli(["state", "import", "-", "--node", node.address], {
       input: line,
