@@ -207,7 +207,8 @@ function referrersOn(ctx: Reader & Pick<HandlerContext<Shape>, "get">): Referrer
  * import { defineFunction } from "latticework";
  * import { userOf } from "latticework/better-auth";
  *
- * export const greeter = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * export const greeter = define({
  *   queries: { greeting: async (ctx) => `Hello, ${(await userOf(ctx))?.name ?? "guest"}` },
  * });
  * ```

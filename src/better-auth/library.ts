@@ -14,8 +14,7 @@ export type Library = Pick<
 const oldestSound = "1.7.8";
 
 /** @throws LatticeError `failed_precondition` if the installed version cannot work */
-export function checkedLibrary(): Library {
-  const library = { ...context, ...adapters };
+export function checkedLibrary(library = { ...context, ...adapters }): Library {
   const found: Partial<typeof library> = library;
   const version = found.getBetterAuthVersion?.();
   const installed =

@@ -308,7 +308,8 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
    * import { crdt, defineFunction } from "latticework";
    * import { startNode } from "latticework/node";
    *
-   * const order = defineFunction({
+   * const define = defineFunction.with({ strict: true });
+   * const order = define({
    *   state: { amount: crdt.register(0) },
    *   index: { amount: (state) => state.amount.value },
    * });

@@ -18,7 +18,8 @@ export type Words = readonly string[] & { readonly "~words": true };
  * import { crdt, defineFunction, words } from "latticework";
  * import { startNode } from "latticework/node";
  *
- * const film = defineFunction({
+ * const define = defineFunction.with({ strict: true });
+ * const film = define({
  *   state: { title: crdt.register(""), plot: crdt.register("") },
  *   index: { text: words((state) => [state.title.value, state.plot.value]) },
  * });

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { betterAuth, type BetterAuthOptions, type BetterAuthPlugin } from "better-auth";
 import { latticeworkAdapter } from "latticework/better-auth";
+import { checkedLibrary } from "../../src/better-auth/library.ts";
 import { hourMs, open, password, storeUnchecked } from "./open.ts";
 
 const optional = { required: false } as const;
@@ -147,3 +148,17 @@ for (const user of [{}, { modelName: "people", fields: { name: "nick", email: "a
     assert.equal(await cluster.client.get("people", "any").me(), null);
   });
 }
+
+test("a version of Better Auth that cannot work is refused, and one before 1.7.8 gets a warning", (t) => {
+  const warned = t.mock.method(console, "warn", () => undefined);
+  const check = (version: string, lacks = {}) =>
+    checkedLibrary({ ...checkedLibrary(), getBetterAuthVersion: () => version, ...lacks } as never);
+  const lacks = { tryGetCurrentAuthEndpointContext: undefined };
+  assert.throws(
+    () => check("1.6.34", lacks),
+    /not work with Better Auth 1\.6\.34\. Upgrade to 1\.7\.8/,
+  );
+  for (const version of ["1.7.7", "1.7.8", "1.7.30", "1.10.0", "2.0.0-beta.1"]) check(version);
+  assert.equal(warned.mock.callCount(), 1);
+  assert.match(warned.mock.calls[0]!.arguments[0] as string, /Better Auth 1\.7\.7.*twice/);
+});
