@@ -10,12 +10,16 @@ export function matches(row: Row, where: readonly Condition[]): boolean {
   );
 }
 
-/** `null` meets no condition but `eq null`, and `not_in` a list with `null` is never true. */
+/** `null` meets no condition but `eq null` and an empty `not_in`, and `not_in` a list with `null` is never true. */
 export function holds(row: Row, condition: Condition): boolean {
   const { field, operator, value, fallback = null } = condition;
   const own = row[field] === undefined ? fallback : row[field];
-  if (own === null) return operator === "eq" && value === null;
+  if (own === null) return operator === "eq" ? value === null : isEveryValue(condition);
   return value === null ? operator === "ne" : holdsFor(own, condition);
+}
+
+function isEveryValue({ operator, value }: Condition): boolean {
+  return operator === "not_in" && [value].flat().length === 0;
 }
 
 function holdsFor(own: Field, { operator, value, mode }: Condition): boolean {
@@ -30,7 +34,14 @@ function holdsFor(own: Field, { operator, value, mode }: Condition): boolean {
   if (operator in patterns) return patterns[operator]!(text, fold(other));
   return isSized(other)
     ? ranges[operator]!(sizeOf(own), sizeOf(other))
-    : ranges[operator]!(text, fold(other));
+    : ranges[operator]!(compareTexts(textOf(own), textOf(other)), 0);
+}
+
+const collator = new Intl.Collator("en");
+
+/** Orders texts as a dictionary does. Sorting and ranges share it, so paging by a range skips no row. */
+export function compareTexts(a: string, b: string): number {
+  return collator.compare(a, b) || Number(a > b) - Number(a < b);
 }
 
 /** Whether a range with this bound compares sizes, and not texts. */
@@ -44,7 +55,7 @@ const patterns: Readonly<Record<string, (own: string, other: string) => boolean>
   ends_with: (own, other) => own.endsWith(other),
 };
 
-export const ranges: Readonly<Record<string, <T>(own: T, other: T) => boolean>> = {
+export const ranges: Readonly<Record<string, (own: number, other: number) => boolean>> = {
   lt: (own, other) => own < other,
   lte: (own, other) => own <= other,
   gt: (own, other) => own > other,

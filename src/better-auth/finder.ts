@@ -16,6 +16,7 @@ import {
   type Field,
   type Found,
   type Row,
+  type Sample,
   type Search,
 } from "./rows.ts";
 import { candidatesOf, claimOf, valueIn } from "./terms.ts";
@@ -64,8 +65,8 @@ export class Finder {
     return JSON.stringify(whole).length > joinedCharactersMax ? found : whole;
   }
 
-  async #tables(): Promise<[model: string, fields: string[]][]> {
-    const tables: [string, string[]][] = [];
+  async #tables(): Promise<Sample[]> {
+    const tables: Sample[] = [];
     for (let lt = "\u{10FFFF}"; ;) {
       const options = { order: "created", descending: true, limit: 1 } as const;
       const where = refusedByOldNodes({ created: { lt } });
@@ -73,9 +74,8 @@ export class Finder {
       if (match === undefined) return tables;
       const model = match.values.created!.replace(/\t[^\t]*$/, "");
       const [row] = await this.#ctx.queryMany(this.#rows, [match.key], "read", []);
-      if (!row) continue;
-      tables.push([model, Object.keys(row)]);
-      lt = creationsIn(model).prefix;
+      if (row) tables.push({ model, fields: Object.keys(row), isUser: match.values.user !== null });
+      lt = row ? creationsIn(model).prefix : match.values.created!;
     }
   }
 

@@ -201,7 +201,7 @@ function referrersOn(ctx: Reader & Pick<HandlerContext<Shape>, "get">): Referrer
 /**
  * Reads a user's name and address, in a handler, a query or a task's step. Resolves with `null` if there is
  * no such user. It checks no grant, so your function decides who may see whom.
- * @param who an id, or an address in any case. The default is the caller's principal
+ * @param who an id, or an address in any case. The default is the caller's principal. `null` and `undefined` find nobody
  * @example
  * ```ts
  * import { defineFunction } from "latticework";
@@ -215,17 +215,20 @@ function referrersOn(ctx: Reader & Pick<HandlerContext<Shape>, "get">): Referrer
  */
 export async function userOf(
   ctx: Pick<QueryContext<Shape>, "find" | "queryMany"> & { readonly caller?: Caller },
-  ...who: [] | [string | { readonly email: string } | undefined]
+  ...who: [] | [string | { readonly email: string | null } | null | undefined]
 ): Promise<AuthUser | null> {
   // An id that happens to be undefined must not turn into the caller's.
   const wanted = who.length === 0 ? ctx.caller?.principal : who[0];
-  if (wanted === undefined) return null;
   const isId = typeof wanted === "string";
-  const [user] = isId ? await ctx.queryMany(authRow, [keyOf("user", wanted)], "profile") : [];
+  const text = isId ? wanted : ((wanted ?? { email: null }).email as unknown);
+  if (text === null) return null;
+  if (typeof text !== "string")
+    throw new LatticeError("invalid_argument", "userOf takes an id, or { email }");
+  const [user] = isId ? await ctx.queryMany(authRow, [keyOf("user", text)], "profile") : [];
   if (user) return user;
   // The options may give the table another name, which the nodes do not know.
   const page = await ctx
-    .find(authRow, { user: isId ? idMark(wanted) : emailMark(wanted.email) }, { limit: 1 })
+    .find(authRow, { user: (isId ? idMark : emailMark)(text) }, { limit: 1 })
     .page({ query: "profile" });
   if (page.items.length === 0 && page.leftOut)
     throw new LatticeError("failed_precondition", leftOutAdvice);

@@ -1,4 +1,5 @@
 /** Serves Better Auth's reads from a `Store`. It does itself what the nodes have not done of a search's shortcuts. */
+import { compareTexts } from "./conditions.ts";
 import { isCreationField } from "./marks.ts";
 import type { Renames } from "./renames.ts";
 import {
@@ -106,9 +107,7 @@ async function windowIn(pages: AsyncIterable<Found> | Iterable<Found>, read: Rea
 /** Orders values of one field. As in PostgreSQL, `null` comes last. */
 function compare(a: unknown = null, b: unknown = null): number {
   if (a === null || b === null) return Number(a === null) - Number(b === null);
-  if (typeof a === "string" && typeof b === "string") return collator.compare(a, b);
+  if (typeof a === "string" && typeof b === "string") return compareTexts(a, b);
   const isJson = [a, b].some((one) => typeof one === "object" && !(one instanceof Date));
-  return isJson ? collator.compare(JSON.stringify(a), JSON.stringify(b)) : Number(a) - Number(b);
+  return isJson ? compareTexts(JSON.stringify(a), JSON.stringify(b)) : Number(a) - Number(b);
 }
-
-const collator = new Intl.Collator("en");

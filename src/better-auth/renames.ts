@@ -4,7 +4,7 @@
  * once, before it acts on finding nothing. A lookup that finds its row never waits for this.
  */
 import { LatticeError } from "latticework";
-import { equals, plainName } from "./rows.ts";
+import { equals, plainName, type Sample } from "./rows.ts";
 import type { Model, Schema } from "./schema.ts";
 import type { Door } from "./store.ts";
 import { warn } from "./warn.ts";
@@ -41,12 +41,12 @@ export class Renames {
       cursor: null,
       shortcuts: { tables: true },
     } as const;
-    const stored = new Map((await this.#door("tables").find(search)).tables);
-    const strangers = [...stored].filter(([name]) => !this.#schema.models.has(name));
+    const { tables = [] } = await this.#door("tables").find(search);
+    const strangers = tables.filter(({ model }) => !this.#schema.models.has(model));
     let hidden: string | undefined;
     for (const [name, model] of this.#schema.models) {
-      const fields = stored.get(name);
-      const former = strangers.find((stranger) => isFormerTable(stranger, model))?.[0];
+      const fields = tables.find((sample) => sample.model === name)?.fields;
+      const former = strangers.find((stranger) => isFormerTable(stranger, model))?.model;
       const change = fields
         ? renamedField(model, fields)
         : former && `under the modelName "${former}", not "${name}"`;
@@ -65,10 +65,10 @@ function hasAddress({ table }: Model, fields: readonly string[] = []): boolean {
   return fields.includes(table.profile![1]!);
 }
 
-function isFormerTable(
-  [name, fields]: [string, readonly string[]],
-  { key, columns }: Model,
-): boolean {
+function isFormerTable({ model: name, fields, isUser }: Sample, { key, columns }: Model): boolean {
+  // A row of 0.6.0 does not say that it is a user's.
+  if (key === "user" && (isUser || fields.some((field) => isAlike(field, "emailVerified"))))
+    return true;
   const demanded = [...columns].filter(([, one]) => one.isDemanded && one.fallback === null);
   const isStored = ([own, column]: (typeof demanded)[number]) =>
     fields.some((field) => isAlike(field, own, column.key));

@@ -109,8 +109,14 @@ export type Found = {
   readonly count?: number;
   /** For each join, the page of its search, or `null` if it was left out. */
   readonly joined?: readonly (Found | null)[];
-  /** For each table that has rows, the names of the fields in its newest one. */
-  readonly tables?: readonly (readonly [model: string, fields: readonly string[]])[];
+  readonly tables?: readonly Sample[];
+};
+
+/** What the newest row of a table shows of it. */
+export type Sample = {
+  readonly model: string;
+  readonly fields: readonly string[];
+  readonly isUser: boolean;
 };
 
 /** The most rows in a page. A transaction may call ten times as many keys. */

@@ -36,8 +36,10 @@ test("an ill-typed row that is stored already fails no search, and can be mended
   const [model, where] = ["user", [{ field: "age", value: 42 }]];
   const [found] = await adapter.findMany<typeof row>({ model, where });
   assert.deepEqual([found!.name, found!.tags, found!.age], [JSON.stringify(odd), null, 42]);
-  for (const operator of ["contains", "gt", "ne"] as const)
+  for (const operator of ["contains", "lt", "ne"] as const)
     assert.ok(await adapter.count({ model, where: [{ field: "name", operator, value: "o" }] }));
+  const none = [{ field: "image", operator: "not_in" as const, value: [] }];
+  assert.equal(await adapter.count({ model, where: none }), 2);
   assert.equal(await adapter.updateMany({ model, where, update: { name: "mended" } }), 1);
 });
 
@@ -56,6 +58,18 @@ test("a default that is added later fills older rows, but replaces no null", asy
     inner.incrementOne<{ credits: number }>({ ...having("credits"), increment: { credits: -1 } }),
   );
   assert.deepEqual([spent?.credits, await adapter.count(having("credits"))], [9, 0]);
+});
+
+test("an empty update stores a default, so that it can change", async (t) => {
+  const { cluster, signUp } = await open(t);
+  await signUp("ann");
+  const adapterWith = (defaultValue: string) =>
+    latticeworkAdapter(cluster.client)({
+      user: { additionalFields: { plan: { type: "string", defaultValue } } },
+    });
+  await adapterWith("free").updateMany({ model: "user", where: [], update: {} });
+  const where = [{ field: "plan", value: "free" }];
+  assert.equal(await adapterWith("pro").count({ model: "user", where }), 1);
 });
 
 const refers = (model: string, onDelete: "cascade" | "set null" | "restrict") => ({
@@ -103,7 +117,9 @@ test("a reference that dangles already can be passed on, but no new one made", a
 });
 
 test("other names never hide users silently", async (t) => {
-  const { cluster, signUp } = await open(t, { user: { modelName: "people" } });
+  const { cluster, signUp } = await open(t, {
+    user: { modelName: "people", fields: { name: "title" } },
+  });
   const warned = t.mock.method(console, "warn", () => undefined);
   const { user } = await signUp("ann");
   const siteWith = (options: BetterAuthOptions) =>
@@ -116,9 +132,13 @@ test("other names never hide users silently", async (t) => {
     });
   const body = { name: "Eve", email: user.email, password };
   for (const [names, message] of [
+    [{ fields: { email: "mail", name: "nick" } }, /"people", not "user"/],
     [{}, /under the modelName "people", not "user"/],
     [{ modelName: "users", fields: { createdAt: "created_at" } }, /"people", not "users"/],
-    [{ modelName: "people", fields: { email: "address" } }, /the field "email", not "address"/],
+    [
+      { modelName: "people", fields: { name: "title", email: "address" } },
+      /the field "email", not "address"/,
+    ],
   ] as const) {
     const { api, $context } = siteWith({ user: names });
     await assert.rejects(api.signUpEmail({ body }), message);
@@ -143,7 +163,7 @@ for (const user of [{}, { modelName: "people", fields: { name: "nick", email: "a
     assert.deepEqual(await people.me(), ann);
     assert.deepEqual(await people.find({ id }), ann);
     assert.deepEqual(await people.find({ email: "Ann@example.org" }), ann);
-    for (const who of [{}, { id: ann.email }, { email: id }])
+    for (const who of [{}, { id: null }, { email: null }, { id: ann.email }, { email: id }])
       assert.equal(await people.find(who), null);
     assert.equal(await cluster.client.get("people", "any").me(), null);
   });

@@ -19,7 +19,7 @@ const counter = defineFunction({
 const people = defineFunction({
   queries: {
     me: (ctx) => userOf(ctx),
-    find: (ctx, { id, email }: { id?: string; email?: string }) =>
+    find: (ctx, { id, email }: { id?: string | null; email?: string | null }) =>
       userOf(ctx, email === undefined ? id : { email }),
   },
 });

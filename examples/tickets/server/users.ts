@@ -1,4 +1,4 @@
-/** Lets the operator, who alone has a grant for it, look a user up: `npx latticework query users/ann@example.org read`. */
+/** Lets the operator, who alone has a grant for it, look a user up: `npx latticework query users read ann@example.org`. */
 import { userOf } from "latticework/better-auth";
 import { define } from "@/server/define";
 

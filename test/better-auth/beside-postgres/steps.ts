@@ -13,6 +13,7 @@ export const differences: Readonly<Record<string, string>> = {
   "leave out a field that says nothing": "only required: true refuses null",
   "read a bigint": "it is a number, and PostgreSQL's driver returns a text",
   "read a date that was added later": "it is null, not the time of the migration",
+  "read a default that has changed": "a row that was not updated since reads the newest",
   "a picture of 1.5 MB": "a row holds 1 MiB",
 };
 
@@ -80,6 +81,13 @@ export async function runSteps(joins: boolean, migrate: Migrate): Promise<Map<st
   const seen = { type: "date", defaultValue: () => new Date() } as const;
   const { ask, adapter } = await open({ user: { additionalFields: { seen } } });
   await ask("read a date that was added later", adapter.findOne(named("old")));
+  for (const defaultValue of ["free", "pro"]) {
+    const next = await open({
+      user: { additionalFields: { plan: { type: "string", defaultValue } } },
+    });
+    const step = `read a default that has ${defaultValue === "free" ? "not " : ""}changed`;
+    await next.ask(step, next.adapter.findOne(named("old")));
+  }
   return answers;
 }
 
@@ -271,6 +279,7 @@ async function conditions({ adapter, internalAdapter, ask }: Site): Promise<void
     ),
     ...compared("createdAt", [new Date(0), new Date(-1e12), new Date(3e14)], ["lt", "gt"]),
     ...compared("name", ["n", "N"], ["contains", "starts_with", "ends_with"]),
+    ...compared("name", ["C", "boss", "_"], ["lt", "gte"]),
     ...compared("name", ["ANN"], ["eq", "ne"]).map((own) => ({
       ...own,
       mode: "insensitive" as const,
