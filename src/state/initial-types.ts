@@ -65,6 +65,9 @@ export function contradictionsIn({ contents }: Entity, places: readonly TypedPla
   const found = new Set<string>();
   for (const { label, within, keys, properties, type, wasNull = false } of places) {
     const stored = storedAt(contents.get(within), keys);
+    // Imports leave a missing value unwritten, so it follows the initial value.
+    if (wasNull && stored.length === 0 && properties.length === 0 && !keys.includes(null))
+      found.add(`${label} was never written, so it turns from null into ${type}`);
     for (const value of properties.reduce(propertyOfEach, stored)) {
       const text = value === null && !wasNull ? undefined : contradiction(label, value, type);
       if (text !== undefined) found.add(text);

@@ -180,6 +180,21 @@ test("a check names stored values that contradict a new initial value, and no ot
   await stage.end();
 });
 
+test("a check names values that were null only because they were never written", async () => {
+  const stage = await start();
+  const itemOf = (initial: Value) =>
+    defineFunction({
+      state: { other: crdt.counter(), parent: crdt.register(initial) },
+      handlers: { fill: (ctx) => ctx.state.other.add(1) },
+    });
+  await stage.deploy({ item: itemOf(null) });
+  await stage.fill();
+  assert.deepEqual(countsOf((await stage.survey({ item: itemOf(0) })).types), {
+    "item mistyped parent was never written, so it turns from null into a number": 30,
+  });
+  await stage.end();
+});
+
 test("types are compared after migrate, by deploys too, and also in a field that returns", async () => {
   const stage = await start();
   await stage.deploy({ item: holderOf("", ["a"]) });
