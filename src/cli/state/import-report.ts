@@ -8,14 +8,14 @@ import type { ImportFlags } from "./import-flags.ts";
 import type { Pruned } from "./prune.ts";
 import { Causes, Refusals } from "./refusals.ts";
 import { RepeatedKeys } from "./repeated-keys.ts";
-import { isCopyAmbiguous } from "./tabular/backslashes.ts";
+import { jsonReadingsOf } from "./tabular/backslashes.ts";
 import type { Line, LineWriter, Problem, Remark } from "./write-lines.ts";
 
 const takenAdvice =
   "If unique values have moved between keys, free them with a handler that calls ctx.claim(name, null), then import again with --replace.";
 
 const copyWarning =
-  "doubled backslashes are read as JSON defines them; if PostgreSQL's COPY wrote this file, it has added them: print the lines with psql -At instead";
+  "doubled backslashes are read as JSON defines them. That is right unless PostgreSQL's COPY wrote this file: then print its lines with psql -At instead";
 /** Longer lines are left to the nodes, because parsing them here too would take too much time and memory. */
 const parsedLengthMax = 16 * 1024 * 1024;
 
@@ -29,6 +29,8 @@ export class ImportReport {
   #skippedCount = 0;
   /** The function of the first line that neither comes from an export nor lists unique values. */
   #unclaimed: string | undefined;
+  /** The lines that would mean something else if `COPY` had written them; `undefined` once a line shows that it has not. */
+  #maybeCopied: number[] | undefined = [];
   readonly #reject: (text: string) => void;
 
   /** @param header the header of a CSV file, with which the file of rejected rows begins too */
@@ -61,8 +63,7 @@ export class ImportReport {
     }
     if (!isExported && typeof entry["function"] === "string") {
       if (entry["claims"] === undefined) this.#unclaimed ??= entry["function"];
-      if (line.original === undefined && isCopyAmbiguous(line.text))
-        this.warned(line, [{ message: copyWarning }]);
+      if (line.original === undefined) this.#noteBackslashes(line);
     }
     this.sentCount += 1;
     return true;
@@ -82,6 +83,8 @@ export class ImportReport {
   tell({ written, same }: Pick<LineWriter, "written" | "same">, terminal: Terminal): void {
     const { laterCount, failedCount: failed, causes: problems } = this.#refusals;
     const { dryRun = false } = this.#flags;
+    for (const line of this.#maybeCopied ?? [])
+      this.#warnings.add(line, [{ message: copyWarning }]);
     const later = laterCount + this.#skippedCount;
     const warnings = this.#warnings.count > 0 ? this.#warnings.all : undefined;
     const { pruned } = this;
@@ -107,6 +110,12 @@ export class ImportReport {
     this.#refusals.tell(terminal, "--replace");
     if (this.#refusals.causes.some(({ code }) => code === "already_exists"))
       terminal.comment(takenAdvice);
+  }
+
+  #noteBackslashes({ number, text }: Line): void {
+    if (this.#maybeCopied === undefined || !text.includes("\\")) return;
+    if (jsonReadingsOf(text).size > 1) this.#maybeCopied.push(number);
+    else this.#maybeCopied = undefined;
   }
 
   /** Skips a repeated key. In a table's rows that is an error, because the key column is probably the wrong one. */

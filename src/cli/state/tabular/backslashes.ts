@@ -60,11 +60,6 @@ export class Backslashes implements Question<Row> {
   }
 }
 
-/** Whether a line of JSON would mean something else if `COPY` had written it. */
-export function isCopyAmbiguous(text: string): boolean {
-  return text.includes("\\\\") && jsonReadingsOf(text).size > 1;
-}
-
 /** The valid JSON that a text stands for, under each style that fits it. */
 export function jsonReadingsOf(text: string): ReadonlyMap<Style, string> {
   const readings = new Map<Style, string>();

@@ -109,7 +109,8 @@ async function* recordsIn(
     if (!(error instanceof Error)) return;
     throw new UsageError(
       `line ${line}, column ${cells.length + 1}: a quote is misplaced, or not closed within ` +
-        `${recordBytesMax / 2 ** 20} MiB; put the whole cell in quotes, and double those inside it`,
+        `${recordBytesMax / 2 ** 20} MiB; put the whole cell in quotes, and double those inside it` +
+        (header.delimiter === "\t" ? ", as PostgreSQL's COPY does with (FORMAT csv, HEADER)" : ""),
     );
   };
   for await (const bytes of body) {

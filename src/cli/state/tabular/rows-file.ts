@@ -34,6 +34,10 @@ export async function openRows(
 ): Promise<RowsFile> {
   checkChoices(flags);
   const file = await readHead(openText(path, { encoding: flags.encoding }));
+  if (/^(?:PGDMP|--\r?\n-- PostgreSQL database dump)/.test(file.head.toString("latin1", 0, 64)))
+    throw new UsageError(
+      `this is the output of pg_dump: dump each table with psql -c "COPY TABLE TO STDOUT (FORMAT csv, HEADER)" instead`,
+    );
   const isJson = beginsWithJson(file.head);
   const others = isJson ? (["null", "apostrophes"] as const) : (["backslashes"] as const);
   const stray = others.find((name) => flags[name] !== undefined);
