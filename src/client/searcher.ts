@@ -97,7 +97,10 @@ export function searcherOf<F, I extends boolean = false>(
       const search = searchOf("find", name, where, options);
       const pages = live({ ...search, input: { ...search.input, takesPage: true } });
       const page = (read: unknown = {}) => pending(reading(search, "page", read));
-      const one = withOptions(search, { ...search.input.options, limit: 1 });
+      const one = withOptions(search, {
+        ...search.input.options,
+        limit: options?.limit === 0 ? 0 : 1,
+      });
       const matches = {
         leftOut: undefined,
         first: (): Promise<unknown> => collected(one, matches).then(([match]) => match),
