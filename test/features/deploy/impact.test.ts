@@ -173,25 +173,15 @@ test("a check names stored values that contradict a new initial value, and no ot
     const { impact, types } = await stage.survey({ item: holderOf(after) });
     const labels = found === undefined ? [] : ["cell", "row.field", "cells.*", "records.*.field"];
     const expected = labels.map((label) => [`item mistyped ${label}${found!}`, 1]);
+    for (const label of before === null ? ["cell", "row.field"] : [])
+      expected.push([
+        `item mistyped ${label} was never written, so it turns from null into a string`,
+        28,
+      ]);
     const counts = [impact, countsOf(types)];
     assert.deepEqual(counts, [[], Object.fromEntries(expected)], JSON.stringify([before, after]));
     for (const key of stored.keys()) await stage.settled(stage.item(key).remove());
   }
-  await stage.end();
-});
-
-test("a check names values that were null only because they were never written", async () => {
-  const stage = await start();
-  const itemOf = (initial: Value) =>
-    defineFunction({
-      state: { other: crdt.counter(), parent: crdt.register(initial) },
-      handlers: { fill: (ctx) => ctx.state.other.add(1) },
-    });
-  await stage.deploy({ item: itemOf(null) });
-  await stage.fill();
-  assert.deepEqual(countsOf((await stage.survey({ item: itemOf(0) })).types), {
-    "item mistyped parent was never written, so it turns from null into a number": 30,
-  });
   await stage.end();
 });
 
