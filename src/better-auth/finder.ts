@@ -1,11 +1,5 @@
 /** Answers searches on a node, by the cheapest way that each allows. */
-import type {
-  AnyFunction,
-  Condition as OnIndex,
-  HandlerContext,
-  LeftOut,
-  Shape,
-} from "latticework";
+import type { AnyFunction, Condition as OnIndex, LeftOut, QueryContext, Shape } from "latticework";
 import { creationsIn, markedOf, type Marked } from "./marks.ts";
 import type { rowIndex } from "./row-index.ts";
 import {
@@ -22,8 +16,8 @@ import {
 import { candidatesOf, claimOf, valueIn } from "./terms.ts";
 
 export type Reader = Pick<
-  HandlerContext<Shape>,
-  "caller" | "fail" | "find" | "holderOf" | "queryMany" | "total"
+  QueryContext<Shape>,
+  "caller" | "fail" | "find" | "get" | "holderOf" | "queryMany" | "total"
 >;
 
 type RowFunction = Omit<AnyFunction, "queries"> & {
@@ -73,7 +67,7 @@ export class Finder {
       const [match] = (await this.#ctx.find(this.#rows, where, options).page()).items;
       if (match === undefined) return tables;
       const model = match.values.created!.replace(/\t[^\t]*$/, "");
-      const [row] = await this.#ctx.queryMany(this.#rows, [match.key], "read", []);
+      const row = await this.#ctx.get(this.#rows, match.key).read([]);
       if (row) tables.push({ model, fields: Object.keys(row), isUser: match.values.user !== null });
       lt = row ? creationsIn(model).prefix : match.values.created!;
     }
@@ -82,7 +76,7 @@ export class Finder {
   /** An id or a claim leads straight to its row, while a search asks every node, and waits for their indexes. */
   async #byKey({ table, where, cursor, shortcuts }: Search): Promise<Found | undefined> {
     const read = async (key: string | undefined): Promise<Found | undefined> => {
-      const [row] = key ? await this.#ctx.queryMany(this.#rows, [key], "read", where) : [];
+      const row = key && (await this.#ctx.get(this.#rows, key).read(where));
       return row ? { rows: [row], cursor: null } : undefined;
     };
     const withId = (id: Field) => read(keyOf(table.model, id));

@@ -181,7 +181,7 @@ function find(ctx: Reader, search: Search): Promise<Found> {
   return new Finder(ctx, authRow).find(search);
 }
 
-function referrersOn(ctx: Reader & Pick<HandlerContext<Shape>, "get">): Referrers {
+function referrersOn(ctx: Omit<Reader, "get"> & Pick<HandlerContext<Shape>, "get">): Referrers {
   return {
     async *find(table, where) {
       let cursor: string | null = null;
