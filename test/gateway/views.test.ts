@@ -85,9 +85,13 @@ test("each address asks for its grants, and refuses what cannot be", async () =>
 });
 
 test("the ring marks what a join has moved, and the partition that is called", async () => {
-  const [first, second] = (await view("ring")).arcs;
-  assert.ok(first!.partitions.some(({ hasMoved }) => !hasMoved));
-  assert.deepEqual(new Set(second!.partitions.map(({ hasMoved }) => hasMoved)), new Set([true]));
+  // The ring also shows partitions that are changing hands, or that a stalled node serves for a moment.
+  await until("all partitions of b have moved, and not all of a", patienceMs, async () => {
+    const [first, second] = (await view("ring")).arcs.map(({ partitions }) =>
+      partitions.every(({ hasMoved }) => hasMoved),
+    );
+    return first === false && second === true;
+  });
   let busy: number[] = [];
   await until("a partition is busy", patienceMs, async () => {
     await a.get("cart", "bob").add();

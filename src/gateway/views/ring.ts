@@ -5,10 +5,10 @@ import { survey } from "./survey.ts";
 
 /**
  * The membership events that cause partitions to move. The moves can begin before this node sees
- * the event; each value is the longest head start to allow for.
+ * the event, and the nodes' clocks differ a little; each value is the longest head start to allow for.
  */
 const headStartsMs = new Map([
-  ["member.joined", 0],
+  ["member.joined", 1_000],
   ["member.leaving", 1_000],
   ["member.dead", 10_000],
 ]);
