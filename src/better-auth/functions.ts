@@ -219,11 +219,8 @@ export async function userOf(
 ): Promise<AuthUser | null> {
   // An id that happens to be undefined must not turn into the caller's.
   const wanted = who.length === 0 ? ctx.caller?.principal : who[0];
-  const isId = typeof wanted === "string";
-  const text = isId ? wanted : ((wanted ?? { email: null }).email as unknown);
+  const [isId, text] = [typeof wanted === "string", textIn(wanted)];
   if (text === null) return null;
-  if (typeof text !== "string")
-    throw new LatticeError("invalid_argument", "userOf takes an id, or { email }");
   const [user] = isId ? await ctx.queryMany(authRow, [keyOf("user", text)], "profile") : [];
   if (user) return user;
   // The options may give the table another name, which the nodes do not know.
@@ -233,6 +230,12 @@ export async function userOf(
   if (page.items.length === 0 && page.leftOut)
     throw new LatticeError("failed_precondition", leftOutAdvice);
   return page.items[0]?.result ?? null;
+}
+
+function textIn(who: string | { readonly email: unknown } | null = null): string | null {
+  const text = typeof who === "object" && who !== null ? who.email : who;
+  if (typeof text === "string" || text === null) return text;
+  throw new LatticeError("invalid_argument", "userOf takes an id, or { email }");
 }
 
 /**
