@@ -85,8 +85,9 @@ export class Finder {
     if (cursor !== null) return undefined;
     let found = shortcuts?.likelyId === undefined ? undefined : await withId(shortcuts.likelyId);
     for (const fields of table.unique) {
+      if (found) break;
       const [name, value] = claimOf(table, fields, (field) => valueIn(where, field));
-      if (value !== null) found ??= await read(await this.#ctx.holderOf(this.#rows, name, value));
+      if (value !== null) found = await read(await this.#ctx.holderOf(this.#rows, name, value));
     }
     // Without a holder the search goes on, because a row may be older than the rule.
     return found;

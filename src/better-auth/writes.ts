@@ -32,7 +32,7 @@ export class Writes {
     const parents = await this.#parentsOf(table, change.type === "update" ? change.set : {});
     const order = { table, where, change, parents };
     let [count, first]: [number, Row | undefined] = [0, undefined];
-    for await (const { rows } of this.#store.find(table, where, {})) {
+    for await (const { rows } of this.#store.find(table, where)) {
       for (let at = 0; at < rows.length;) {
         // Only a row that is written alone comes back.
         const end = extent === "many" || count > 0 ? rows.length : at + 1;
