@@ -22,6 +22,10 @@ const unshared = [
   "test/client/http/timing.test.ts",
   // This test causes unhandled rejections.
   "test/features/transactions/loose-work.test.ts",
+  // These start a real cluster as they load. Other files block a shared process for so long that its
+  // nodes would take each other for dead.
+  "test/gateway/admin.test.ts",
+  "test/gateway/views.test.ts",
 ];
 
 /**

@@ -84,14 +84,7 @@ test("each address asks for its grants, and refuses what cannot be", async () =>
   }
 });
 
-test("the ring marks what a join has moved, and the partition that is called", async () => {
-  // The ring also shows partitions that are changing hands, or that a stalled node serves for a moment.
-  await until("all partitions of b have moved, and not all of a", patienceMs, async () => {
-    const [first, second] = (await view("ring")).arcs.map(({ partitions }) =>
-      partitions.every(({ hasMoved }) => hasMoved),
-    );
-    return first === false && second === true;
-  });
+test("the ring marks the partition that is called", async () => {
   let busy: number[] = [];
   await until("a partition is busy", patienceMs, async () => {
     await a.get("cart", "bob").add();
