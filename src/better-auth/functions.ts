@@ -118,8 +118,10 @@ const authRow = define({
     if (table?.references === undefined || row === null) return;
     try {
       await ctx.get(authRow, hashOf("expired", ctx.key)).release([table, row]);
-    } catch {
+    } catch (error) {
       // A foreign key forbids it, or a node cannot take part yet. Better Auth ignores the row meanwhile.
+      const reason = (error as Error).message;
+      ctx.log.warn("an expired row stays for another hour", { model: table.model, reason });
       ctx.expireIn(graceMs);
     }
   },
