@@ -12,7 +12,7 @@
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import { DueQueue, notQueued, type QueueItem } from "./due-queue.ts";
+import { LinkedList, type Link } from "./linked-list.ts";
 
 const roundMsDefault = 50;
 /** The default capacity of a queue, as a multiple of its window. */
@@ -43,10 +43,10 @@ export class WorkQueue<T> {
   /** The lines in which keys wait, in the order in which they are served. */
   readonly #lines: Line<T>[] = [];
   /** The items that are under way and have not stalled, oldest first. */
-  readonly #window = new DueQueue<Entry<T>>();
+  readonly #window = new LinkedList<Entry<T>>();
   #underWayCount = 0;
-  /** Tickets are rising numbers that order the keys of a line and the items of the window. */
-  #lastTicket = 0;
+  /** The number of the latest round. */
+  #round = 0;
   #isRunning = false;
   #isInRound = false;
 
@@ -77,14 +77,7 @@ export class WorkQueue<T> {
    */
   add(item: T, target: EntityName, isRetry = false): void {
     const key = this.#keys.get(target) ?? this.#newKey(target);
-    const entry: Entry<T> = {
-      item,
-      key,
-      isRetry,
-      wakeAt: 0,
-      queueIndex: notQueued,
-      next: undefined,
-    };
+    const entry = new Entry(item, key, isRetry);
     if (key.last === undefined) key.first = entry;
     else key.last.next = entry;
     key.last = entry;
@@ -127,8 +120,7 @@ export class WorkQueue<T> {
     key.leaveLine();
     if (line === undefined) return;
     key.line = line;
-    key.wakeAt = ++this.#lastTicket;
-    line.keys.add(key);
+    key.link = line.keys.push(key);
     if (!this.#lines.includes(line)) this.#lines.push(line);
   }
 
@@ -152,8 +144,8 @@ export class WorkQueue<T> {
     if (key.first === undefined) key.last = undefined;
     // An item that hangs must not keep the items after it in memory.
     entry.next = undefined;
-    entry.wakeAt = ++this.#lastTicket;
-    this.#window.add(entry);
+    entry.round = this.#round;
+    entry.link = this.#window.push(entry);
     key.leaveLine();
     this.#count(key, 1);
     this.#start(entry.item, () => this.#ended(entry));
@@ -161,8 +153,8 @@ export class WorkQueue<T> {
 
   #ended(entry: Entry<T>): void {
     const { key } = entry;
-    if (entry.queueIndex === notQueued) key.stalledCount -= 1;
-    else this.#window.remove(entry);
+    if (entry.link === undefined) key.stalledCount -= 1;
+    else this.#window.remove(entry.link);
     this.#count(key, -1);
     if (key.underWayCount === 0 && key.first === undefined) this.#keys.delete(key.name);
     this.run();
@@ -178,12 +170,13 @@ export class WorkQueue<T> {
 
   /** Waits for a round, and then takes the items that have outlasted it out of the window. */
   #beginRound(): void {
-    const lastTicket = this.#lastTicket;
+    this.#round += 1;
     this.#isInRound = true;
     this.#timers.after(this.#roundMs, () => {
       this.#isInRound = false;
-      for (const entry of this.#window.items.filter(({ wakeAt }) => wakeAt <= lastTicket)) {
-        this.#window.remove(entry);
+      while ((this.#window.first?.round ?? Infinity) < this.#round) {
+        const entry = this.#window.shift()!;
+        entry.link = undefined;
         entry.key.stalledCount += 1;
         this.#lineUp(entry.key);
       }
@@ -192,30 +185,38 @@ export class WorkQueue<T> {
   }
 }
 
-interface Entry<T> extends QueueItem {
+export class Entry<T> {
   readonly item: T;
   readonly key: KeyWork<T>;
   readonly isRetry: boolean;
-  /** The ticket that the item drew when it started. */
-  wakeAt: number;
+  /** The latest round when the item started. */
+  round = 0;
+  /** The item's place in the window, until it stalls. */
+  link: Link<Entry<T>> | undefined = undefined;
   /** The next waiting item of the same key. */
-  next: Entry<T> | undefined;
+  next: Entry<T> | undefined = undefined;
+
+  constructor(item: T, key: KeyWork<T>, isRetry: boolean) {
+    this.item = item;
+    this.key = key;
+    this.isRetry = isRetry;
+  }
 }
 
 /** The healthy or the stuck keys of one function that have an item to start. */
 interface Line<T> {
-  readonly keys: DueQueue<KeyWork<T>>;
+  readonly keys: LinkedList<KeyWork<T>>;
   readonly share: number;
 }
 
 class FunctionWork<T> {
-  readonly healthy: Line<T> = { keys: new DueQueue(), share: shares.healthy };
-  readonly stuck: Line<T> = { keys: new DueQueue(), share: shares.stuck };
+  readonly healthy: Line<T> = { keys: new LinkedList(), share: shares.healthy };
+  readonly stuck: Line<T> = { keys: new LinkedList(), share: shares.stuck };
   underWayCount = 0;
 }
 
 /** A key with items that are waiting or under way. */
-export class KeyWork<T> implements QueueItem {
+export class KeyWork<T> {
   readonly name: EntityName;
   readonly owner: FunctionWork<T>;
   /** The head of the linked list of waiting items. */
@@ -224,9 +225,8 @@ export class KeyWork<T> implements QueueItem {
   underWayCount = 0;
   stalledCount = 0;
   line: Line<T> | undefined = undefined;
-  /** The ticket that the key drew when it joined its line, which is sorted by this number. */
-  wakeAt = 0;
-  queueIndex: number = notQueued;
+  /** The key's place in its line. */
+  link: Link<KeyWork<T>> | undefined = undefined;
 
   constructor(name: EntityName, owner: FunctionWork<T>) {
     this.name = name;
@@ -240,7 +240,7 @@ export class KeyWork<T> implements QueueItem {
   }
 
   leaveLine(): void {
-    this.line?.keys.remove(this);
+    this.line?.keys.remove(this.link!);
     this.line = undefined;
   }
 }
