@@ -636,6 +636,10 @@ export class NodeParts {
     const { platform, defects } = this.foundation;
     const { registry, turns, caller, addresses, partitions, events, clusterNow } = this;
     return new OutboxDriver({
+      self: this.foundation.identity.id,
+      routes: this.routes,
+      links: this.links,
+      attempts: this.attempts,
       platform,
       defects,
       registry,

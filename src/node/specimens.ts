@@ -30,12 +30,13 @@ import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
 import { Draws } from "../runtime/context/draws.ts";
 import { TurnPromise } from "../runtime/context/turn-promise.ts";
 import { BatchRun } from "../runtime/outbox/batch-run.ts";
-import { Confirmations } from "../runtime/outbox/confirmations.ts";
+import { Answered, Confirmations } from "../runtime/outbox/confirmations.ts";
+import { Delivery as SendDelivery } from "../runtime/outbox/delivery.ts";
 import { Lane } from "../runtime/outbox/lane.ts";
 import { Sender } from "../runtime/outbox/outbox-delivery.ts";
 import { SendQueue } from "../runtime/partitions/send-queue.ts";
 import { Link } from "../runtime/scheduler/linked-list.ts";
-import { KeyWork } from "../runtime/scheduler/work-queue.ts";
+import { Entry, KeyWork } from "../runtime/scheduler/work-queue.ts";
 import { Place as BacklogPlace, CallerLine } from "../runtime/turns/backlog.ts";
 import { EntityAddress } from "../runtime/turns/entity-address.ts";
 import { EntityQueue, Line } from "../runtime/turns/entity-queue.ts";
@@ -101,11 +102,14 @@ const transient = [
   SharingRequest,
   WaitingCall,
   BatchRun,
+  SendDelivery,
+  Answered,
   Confirmations,
   Lane,
   Sender,
   SendQueue,
   Link,
+  Entry,
   KeyWork,
   BacklogPlace,
   CallerLine,

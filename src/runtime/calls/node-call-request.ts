@@ -30,8 +30,6 @@ export interface NodeCallRequest {
    */
   readonly isPiped?: boolean | undefined;
   readonly isOrdered?: boolean | undefined;
-  /** Whether the first failed attempt fails the call, because its maker decides what to retry. */
-  readonly isTriedOnce?: boolean | undefined;
   /** The call's encoded input. */
   readonly input: Uint8Array;
   readonly metadata: CallMetadata;

@@ -29,10 +29,9 @@ import {
   type FailureMessage,
   type ReplyMessage,
 } from "../../wire/messages.ts";
-import { decodeValue } from "../../codec/value-bytes.ts";
 import type { Attempt } from "./attempts.ts";
 import type { NodeCallEnd, NodeCallRequest } from "./node-call-request.ts";
-import { timeToldBy, type CallUnderWay } from "./served-call.ts";
+import { errorOf, timeToldBy, type CallUnderWay } from "./served-call.ts";
 
 /** The services that a `NodeCall` needs from the node that makes it. */
 export interface NodeCallOwner {
@@ -391,18 +390,7 @@ export class NodeCall
       this.#late(timeToldBy(failure));
       return;
     }
-    this.#endedWith(
-      new LatticeError(failure.code, failure.message, {
-        indeterminate: failure.indeterminate,
-        node: failure.node,
-        reason: failure.reason,
-        function: this.functionName,
-        key: this.key,
-        call: failure.call === "" ? undefined : failure.call,
-        ...(failure.retryAfterMs > 0 ? { retryAfterMs: failure.retryAfterMs } : {}),
-        ...(failure.data.length > 0 ? { data: decodeValue(failure.data) } : {}),
-      }),
-    );
+    this.#endedWith(errorOf(failure, failure.code, this.address));
   }
 
   #endedWith(error: LatticeError): void {
@@ -419,9 +407,7 @@ export class NodeCall
       this.#settle({ type: "failed", error: withDetails(this.#givenUp, { indeterminate }) });
       return;
     }
-    if (this.#request.isTriedOnce === true) {
-      this.#settle({ type: "failed", error: this.#finalError(end, error) });
-    } else this.#retryOrFail(end, error);
+    this.#retryOrFail(end, error);
   }
 
   #retryOrFail(end: AttemptFailure, error: LatticeError | undefined): void {

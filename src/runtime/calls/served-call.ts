@@ -7,7 +7,7 @@ import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { Principal } from "../../model/principal.ts";
-import { distinctReason, type LatticeError } from "../../model/error.ts";
+import { distinctReason, LatticeError, type ErrorCode } from "../../model/error.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
@@ -190,6 +190,24 @@ function notRun(
 export function timeToldBy({ data }: FailureMessage): number {
   const time = decodeValue(data);
   return typeof time === "number" ? time : 0;
+}
+
+/** Converts a failure message, whose code is `code`, back into the error of a call to a key. */
+export function errorOf(
+  failure: FailureMessage,
+  code: ErrorCode,
+  { functionName, key }: EntityAddress,
+): LatticeError {
+  return new LatticeError(code, failure.message, {
+    indeterminate: failure.indeterminate,
+    node: failure.node,
+    reason: failure.reason,
+    function: functionName,
+    key,
+    call: failure.call === "" ? undefined : failure.call,
+    ...(failure.retryAfterMs > 0 ? { retryAfterMs: failure.retryAfterMs } : {}),
+    ...(failure.data.length > 0 ? { data: decodeValue(failure.data) } : {}),
+  });
 }
 
 /** Converts an error into the failure message for call `id`. */

@@ -28,6 +28,18 @@ export interface BatchAnswer {
   readonly runCount: number;
 }
 
+export const tookEffect: BatchAnswer = { ends: [undefined], runCount: 0 };
+
+/** The answer for a delivery of which only the first call has an end. */
+export function endOfFirst(end: LatticeError | undefined): BatchAnswer {
+  return { ends: [end], runCount: 0 };
+}
+
+/** The answer for a batch that has ended none of its calls. Its first call is retried at once. */
+export function unanswered(runCount: number): BatchAnswer {
+  return { ends: [], runCount };
+}
+
 type CallRow = [
   number: number,
   operation: string,

@@ -3,17 +3,20 @@
  * the one before it has run, without waiting for copies. The rules are in `README.md`.
  */
 import { assert } from "../../model/assert.ts";
-import { metadataOfSend } from "../../model/call-metadata.ts";
+import { metadataOfSend, type CallMetadata } from "../../model/call-metadata.ts";
 import type { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { CallMessage } from "../../wire/messages.ts";
+import { emptyReply } from "../calls/newest-read.ts";
 import type { CallUnderWay } from "../calls/served-call.ts";
+import type { InternalOperation } from "../operations.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
 import type { SubmittedTurn, TurnBatch, TurnRequest } from "../turns/turn-request.ts";
 import type { Turns } from "../turns/turns.ts";
-import type { BatchAnswer, BatchedCall } from "./batch-messages.ts";
+import { decodeBatch, encodeAnswer, type BatchAnswer, type BatchedCall } from "./batch-messages.ts";
 import { isFinal } from "./redelivery.ts";
 
 /**
@@ -29,6 +32,7 @@ export interface BatchServices {
   readonly turns: Pick<Turns, "submit" | "placedCount">;
 }
 
+/** Calls from one key to another. `metadata` is that of the first. */
 export interface Batch extends Pick<CallMessage, "metadata" | "settled" | "retry" | "timeoutMs"> {
   readonly address: EntityAddress;
   readonly calls: readonly BatchedCall[];
@@ -108,17 +112,11 @@ export class BatchRun implements TurnBatch, CallUnderWay {
     const index = this.#outcomes.push(undefined) - 1;
     const call = calls[index]!;
     assert(index === this.#runCount, "B1: a call begins when the one before it has run");
-    const name = {
-      caller: metadata.caller,
-      number: call.number,
-      path: "",
-      endsAt: metadata.endsAt,
-    };
     const request: TurnRequest = {
       address,
       operation: call.operation,
       input: call.input,
-      metadata: metadataOfSend(name, call, metadata),
+      metadata: index === 0 ? metadata : metadataOf(call, metadata),
       received: this.#firstRefused ?? call.number,
       settled,
       retry,
@@ -158,6 +156,36 @@ export class BatchRun implements TurnBatch, CallUnderWay {
     }
     this.#done({ ends, runCount: this.#runCount });
   }
+}
+
+export interface ServingServices extends BatchServices {
+  readonly self: NodeId;
+  /** Adds the calls of a batch that has arrived to the node's count of served calls. */
+  readonly countServed: (count: number) => void;
+}
+
+/** The operation that runs the batches of other nodes. */
+export function serveBatches(services: ServingServices): InternalOperation {
+  return {
+    runsOn: "key",
+    serve: ({ id, input, metadata, settled, retry, timeoutMs }, address, origin) => {
+      const batch = { address, calls: decodeBatch(input), metadata, settled, retry, timeoutMs };
+      const run = new BatchRun(services, batch, (answer) => {
+        services.countServed(answer.ends.length);
+        origin.done(id);
+        const value = encodeAnswer(answer);
+        origin.answer(Object.assign(emptyReply(id, services.self), { value }));
+      });
+      run.start();
+      return run.isOver ? undefined : run;
+    },
+  };
+}
+
+/** Derives the metadata of a later call in a batch from that of the first. */
+function metadataOf(call: BatchedCall, first: CallMetadata): CallMetadata {
+  const name = { caller: first.caller, number: call.number, path: "", endsAt: first.endsAt };
+  return metadataOfSend(name, call, first);
 }
 
 /** Whether a call took effect or was refused for good. */

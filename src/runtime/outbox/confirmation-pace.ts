@@ -1,7 +1,8 @@
 /**
  * Limits how often a busy node commits the removal of delivered calls. Such a commit costs nearly
  * as much as a call, however many it removes. The first few of a period are made at once, so a quiet
- * node never waits. The others wait for the period's end, and then cover all answers since.
+ * node never waits. The others wait for the period's end, and then cover all answers since. After such
+ * a period, all of the next one wait.
  */
 import type { Timers } from "../../platform/platform.ts";
 
@@ -12,13 +13,16 @@ export const promptCountMax = 16;
 const waitingMax = 512;
 
 interface Waiting {
-  stopWaiting(): void;
+  /** Returns whether the commit waits for another period. */
+  periodEnded(): boolean;
 }
 
 export class ConfirmationPace {
   readonly #timers: Pick<Timers, "after">;
   readonly #promptCountMax: number;
   #askedCount = 0;
+  #isInPeriod = false;
+  #wasBusy = false;
   readonly #waiting = new Set<Waiting>();
 
   constructor(timers: Pick<Timers, "after">, promptCount = promptCountMax) {
@@ -26,19 +30,27 @@ export class ConfirmationPace {
     this.#promptCountMax = promptCount;
   }
 
-  /** Whether a commit has to wait. If so, `stopWaiting` is called at the end of the period. */
+  /** Whether a commit has to wait. If so, `periodEnded` is called at the end of the period. */
   holdsBack(commit: Waiting): boolean {
     this.#askedCount += 1;
-    if (this.#askedCount === 1) this.#timers.after(periodMs, () => this.#endPeriod());
-    if (this.#askedCount <= this.#promptCountMax || this.#waiting.size >= waitingMax) return false;
+    this.#beginPeriod();
+    const isBusy = this.#wasBusy || this.#askedCount > this.#promptCountMax;
+    if (!isBusy || this.#waiting.size >= waitingMax) return false;
     this.#waiting.add(commit);
     return true;
   }
 
+  #beginPeriod(): void {
+    if (this.#isInPeriod) return;
+    this.#isInPeriod = true;
+    this.#timers.after(periodMs, () => this.#endPeriod());
+  }
+
   #endPeriod(): void {
-    const due = [...this.#waiting];
-    this.#waiting.clear();
+    this.#isInPeriod = false;
+    this.#wasBusy = this.#askedCount > this.#promptCountMax;
     this.#askedCount = 0;
-    for (const commit of due) commit.stopWaiting();
+    for (const commit of this.#waiting) if (!commit.periodEnded()) this.#waiting.delete(commit);
+    if (this.#wasBusy || this.#waiting.size > 0) this.#beginPeriod();
   }
 }

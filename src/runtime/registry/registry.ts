@@ -147,6 +147,11 @@ export class Registry {
     return this.#functions.get(functionName)?.settings.deadlineMs;
   }
 
+  /** Whether this node has the function, and it has no state. */
+  isStateless(functionName: string): boolean {
+    return this.#functions.get(functionName)?.isStateless === true;
+  }
+
   hasOperation(functionName: string, operation: string): boolean {
     return this.#functions.get(functionName)?.operations.has(operation) === true;
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Lane, type Delivery } from "../../../src/runtime/outbox/lane.ts";
+import { Lane } from "../../../src/runtime/outbox/lane.ts";
+import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
 import type { OutboxEntry } from "../../../src/state/envelope/outbox.ts";
 import { SendSet } from "../../../src/state/envelope/send-set.ts";
 
@@ -14,7 +15,7 @@ function laneOf(calls: readonly Partial<OutboxEntry>[], discarded = 0) {
     isDropped: false,
     callerOf: () => "till",
   };
-  const lane = new Lane(sender, "ledger/all");
+  const lane = new Lane(sender, new EntityAddress("ledger", "all", 0));
   const send = { functionName: "ledger", key: "all", operation: "book", input: new Uint8Array() };
   for (const [at, call] of calls.entries()) {
     const entry = { ...send, writer: 2, number: at + 1, hybridTime: at, ...call };
@@ -24,12 +25,12 @@ function laneOf(calls: readonly Partial<OutboxEntry>[], discarded = 0) {
   return lane;
 }
 
-const numbersOf = ({ entries }: Delivery): number[] => entries.map(({ number }) => number);
+const numbersOf = (calls: readonly OutboxEntry[]): number[] => calls.map(({ number }) => number);
 
 function deliverAll(lane: ReturnType<typeof laneOf>): number[][] {
   const delivery = lane.next();
   if (delivery === undefined) return [];
-  lane.advance(delivery, delivery.entries.length, delivery.entries.length);
+  lane.advance(delivery, delivery.length, delivery.length);
   return [numbersOf(delivery), ...deliverAll(lane)];
 }
 
@@ -47,8 +48,14 @@ test("after a lost answer, the first call travels alone and the others stay in d
   const lane = laneOf([{}, {}, {}]);
   lane.advance(lane.next()!, 0, 3);
   const retry = lane.next()!;
-  assert.deepEqual([numbersOf(retry), retry.isInDoubt], [[1], true]);
+  assert.deepEqual([numbersOf(retry), lane.isInDoubt], [[1], true]);
   lane.advance(retry, 1, 0);
   const rest = lane.next()!;
-  assert.deepEqual([numbersOf(rest), rest.isInDoubt], [[2, 3], true]);
+  assert.deepEqual([numbersOf(rest), lane.isInDoubt], [[2, 3], true]);
+});
+
+test("a single call whose answer was lost is not in doubt, so a split need not hold it up", () => {
+  const lane = laneOf([{}]);
+  lane.advance(lane.next()!, 0, 1);
+  assert.equal(lane.isInDoubt, false);
 });

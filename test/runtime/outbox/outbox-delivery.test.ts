@@ -6,14 +6,15 @@ import { outboxCaller, outboxSender } from "../../../src/runtime/outbox/outbox-c
 import {
   deliveriesMax,
   OutboxDelivery,
-  type DeliveryEnd,
-  type NotMade,
+  unqueuedMax,
   type OutboxPort,
 } from "../../../src/runtime/outbox/outbox-delivery.ts";
-import type { Delivery } from "../../../src/runtime/outbox/lane.ts";
+import type { Delivery } from "../../../src/runtime/outbox/delivery.ts";
+import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
 import { periodMs, promptCountMax } from "../../../src/runtime/outbox/confirmation-pace.ts";
 import {
   lingeringMax,
+  type Answered,
   type RefusedSend,
   type SendingEntity,
 } from "../../../src/runtime/outbox/confirmations.ts";
@@ -31,7 +32,7 @@ function entry(number: number, key = "main"): OutboxEntry {
   return { writer: 7, number, functionName: "shop", key, operation: "sell", input, hybridTime: 1 };
 }
 
-type End = LatticeError | NotMade;
+type End = LatticeError | { retryInMs: number };
 
 interface Attempt {
   readonly address: string;
@@ -43,14 +44,13 @@ interface Attempt {
 class Stage implements OutboxPort {
   readonly time: VirtualTime;
   readonly delivery: OutboxDelivery;
-  isFork = false;
   readonly attempts: Attempt[] = [];
   readonly refusals: string[] = [];
   readonly settledOnes: string[] = [];
   readonly confirms: {
     ids: number[];
     refused: number;
-    done: (copies: number | undefined) => void;
+    done: (isHeld: boolean | undefined) => void;
   }[] = [];
 
   constructor(seed = 1) {
@@ -58,20 +58,20 @@ class Stage implements OutboxPort {
     this.delivery = new OutboxDelivery(this.time.node("a"), this);
   }
 
-  isOfFork(): boolean {
-    return this.isFork;
+  addressOf({ functionName, key }: OutboxEntry): EntityAddress {
+    return new EntityAddress(functionName, key, 0);
+  }
+
+  isInherited(): boolean {
+    return false;
   }
 
   mayLinger({ key }: OutboxEntry): boolean {
     return key !== "urgent";
   }
 
-  deliver(
-    { name: from }: SendingEntity,
-    { entries, attempt }: Delivery,
-    done: (end: DeliveryEnd) => void,
-  ): void {
-    const address = `${from} ${entries[0]!.key} ${entries[0]!.number}`;
+  deliver({ name: from }: SendingEntity, { calls, attempt, end: done }: Delivery): void {
+    const address = `${from} ${calls[0]!.key} ${calls[0]!.number}`;
     const end = (how?: End): void =>
       done(how !== undefined && "retryInMs" in how ? how : { ends: [how], runCount: 0 });
     this.attempts.push({ address, attempt, end });
@@ -79,17 +79,23 @@ class Stage implements OutboxPort {
 
   confirm(
     _from: SendingEntity,
-    ids: readonly SendId[],
-    refused: readonly RefusedSend[],
-    done: (copies: number | undefined) => void,
+    over: readonly Answered[],
+    done: (isHeld: boolean | undefined) => void,
   ): void {
-    this.confirms.push({ ids: ids.map((id) => id.number), refused: refused.length, done });
+    const refused = over.filter(({ error }) => error !== undefined).length;
+    this.confirms.push({ ids: over.map((call) => call.entry.number), refused, done });
   }
 
-  settled({ name: from }: SendingEntity, over: readonly OutboxEntry[], copies: number): void {
-    for (const { number } of over) {
-      this.settledOnes.push(`${from} ${number}, ${copies} copies`);
-    }
+  settled({ name: from }: SendingEntity, call: Answered): void {
+    this.settledOnes.push(`${from} ${call.entry.number}`);
+  }
+
+  /** Returns the calls that the commit of a sending handler would remove. */
+  carry(writer = 7): number[] {
+    const ids: SendId[] = [];
+    const confirmSent = (more: readonly SendId[]) => void ids.push(...more);
+    this.delivery.confirmationsOf(partition, sender)?.addTo({ writer, confirmSent });
+    return ids.map(({ number }) => number);
   }
 
   refused(_from: SendingEntity, { entry: sent, error }: RefusedSend): void {
@@ -136,11 +142,11 @@ test("what ends together leaves the outbox in one commit", async () => {
   await s.time.run();
   assert.equal(s.confirms.length, 1);
   s.update(partition, sender, [entry(3, "c")]);
-  s.confirms[0]?.done(2);
+  s.confirms[0]?.done(true);
   await s.time.run();
   assert.deepEqual(s.confirms[1]?.ids, [3]);
   s.update(partition, sender, []);
-  s.confirms[1].done(2);
+  s.confirms[1].done(true);
   assert.equal(s.delivery.depth, 0);
   assert.equal(s.delivery.deliveredCount, 3);
 });
@@ -174,6 +180,35 @@ test("a busy node removes nothing from a sender that it no longer leads", async 
   s.delivery.drop(partition);
   await s.time.sleep(periodMs);
   assert.deepEqual(confirmedIds(s), []);
+});
+
+test("on a busy node, handlers that keep sending remove the calls without a commit of their own", async () => {
+  const s = await busyStage([entry(1)]);
+  for (let number = 1; number < 20; number++) {
+    assert.deepEqual([s.carry(), s.carry()], [[number], []]);
+    assert.equal(s.settledOnes.length, number - 1);
+    s.update(partition, sender, [entry(number + 1)]);
+    assert.equal(s.settledOnes.at(-1), `cart/alice ${number}`);
+    s.end();
+    await s.time.sleep(periodMs / 2);
+  }
+  assert.deepEqual(confirmedIds(s), []);
+  await s.time.sleep(2 * periodMs);
+  assert.deepEqual(confirmedIds(s), [[20]]);
+});
+
+test("a call is removed all the same if the handler that took it along has failed", async () => {
+  const s = await busyStage([entry(1)]);
+  assert.deepEqual(s.carry(), [1]);
+  await s.time.sleep(periodMs);
+  assert.deepEqual([confirmedIds(s), s.settledOnes], [[[1]], []]);
+});
+
+test("a handler removes no call of another term, and none that was refused", async () => {
+  const s = await busyStage([entry(1), entry(2)]);
+  assert.deepEqual(s.carry(8), []);
+  s.end(new LatticeError("handler_error", "no"));
+  assert.deepEqual(s.carry(), []);
 });
 
 const urgencies: Record<string, { more: OutboxEntry[]; end?: End }> = {
@@ -221,14 +256,6 @@ test("a final refusal is reported, and the next call goes on once it is committe
   await s.time.run();
   assert.deepEqual([s.confirms[0]?.ids, s.confirms[0]?.refused], [[1], 1]);
   s.update(partition, sender, [entry(2)]);
-  assert.deepEqual(s.open, ["cart/alice main 2"]);
-});
-
-test("a fork, which cannot commit a refusal, goes on at once", () => {
-  const s = new Stage();
-  s.isFork = true;
-  s.update(partition, sender, [entry(1), entry(2)]);
-  s.end(new LatticeError("handler_error", "no"));
   assert.deepEqual(s.open, ["cart/alice main 2"]);
 });
 
@@ -286,13 +313,14 @@ test("an entity that is led by another node now is let go of, whatever still com
 });
 
 test("no more than so many calls are under way at once", () => {
+  const mostCount = unqueuedMax + deliveriesMax;
   const s = new Stage();
-  const entries = Array.from({ length: deliveriesMax + 50 }, (_, i) => entry(i, `k${i}`));
+  const entries = Array.from({ length: mostCount + 50 }, (_, i) => entry(i, `k${i}`));
   s.update(partition, sender, entries);
-  assert.equal(s.attempts.length, deliveriesMax);
-  s.end();
-  s.end(unavailable);
-  assert.equal(s.attempts.length, deliveriesMax);
+  assert.equal(s.attempts.length, mostCount);
+  s.attempts.pop()!.end();
+  s.attempts.pop()!.end(unavailable);
+  assert.equal(s.attempts.length, mostCount);
 });
 
 test("whatever fails, every call takes effect in order per target and leaves the outbox", async () => {
@@ -326,7 +354,7 @@ test("whatever fails, every call takes effect in order per target and leaves the
           if (confirm === undefined) continue;
           if (chance > 0) outbox = outbox.filter(({ number }) => !confirm.ids.includes(number));
           s.update(partition, sender, outbox);
-          confirm.done(chance > 0 ? 2 : undefined);
+          confirm.done(chance > 0 ? true : undefined);
           await s.time.run();
         }
         for (const key of new Set(sent)) assert.equal(arrived.get(key), sent.lastIndexOf(key));
@@ -351,7 +379,7 @@ test("a late end of what somebody else took out does not touch what is sent sinc
   s.update(partition, sender, [entry(2)]);
   late?.end();
   await s.time.run();
-  for (const { done } of s.confirms.splice(0)) done(2);
+  for (const { done } of s.confirms.splice(0)) done(true);
   s.end();
   await s.time.run();
   assert.deepEqual(
@@ -359,7 +387,7 @@ test("a late end of what somebody else took out does not touch what is sent sinc
     [[2]],
   );
   s.update(partition, sender, []);
-  s.confirms[0]?.done(2);
+  s.confirms[0]?.done(true);
   assert.equal(s.delivery.depth, 0);
 });
 
@@ -412,21 +440,21 @@ test("what is over is settled once copies hold that, unless it may be on its way
   s.update(partition, sender, [entry(1), entry(2)]);
   s.end();
   await s.time.run();
-  s.confirms[0]?.done(2);
-  assert.deepEqual(s.settledOnes, ["cart/alice 1, 2 copies"]);
+  s.confirms[0]?.done(true);
+  assert.deepEqual(s.settledOnes, ["cart/alice 1"]);
   s.end();
   await s.time.run();
   s.delivery.drop(partition);
   // This node leads it again, and the second call is made anew before it is known to be over.
   s.update(partition, sender, [entry(2)]);
   assert.deepEqual(s.open, ["cart/alice main 2"]);
-  s.confirms[1]?.done(2);
+  s.confirms[1]?.done(true);
   assert.equal(s.settledOnes.length, 1);
   s.end();
   await s.time.run();
   s.confirms[2]?.done(undefined);
   assert.equal(s.settledOnes.length, 1);
   await s.time.run();
-  s.confirms[3]?.done(3);
-  assert.deepEqual(s.settledOnes.slice(1), ["cart/alice 2, 3 copies"]);
+  s.confirms[3]?.done(true);
+  assert.deepEqual(s.settledOnes.slice(1), ["cart/alice 2"]);
 });

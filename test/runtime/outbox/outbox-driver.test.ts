@@ -6,6 +6,10 @@ import { outboxCaller } from "../../../src/runtime/outbox/outbox-caller.ts";
 import type { TurnOutcome } from "../../../src/runtime/turns/ports.ts";
 import { Registry } from "../../../src/runtime/registry/registry.ts";
 import { LatticeError } from "../../../src/model/error.ts";
+import type { Attempt } from "../../../src/runtime/calls/attempts.ts";
+import { emptyReply } from "../../../src/runtime/calls/newest-read.ts";
+import { failureOf, lateFailure } from "../../../src/runtime/calls/served-call.ts";
+import type { CallMessage } from "../../../src/wire/messages.ts";
 import { Addresses } from "../../../src/runtime/calls/addresses.ts";
 import type { NodeCallEnd, NodeCallRequest } from "../../../src/runtime/calls/node-call-request.ts";
 import {
@@ -25,16 +29,8 @@ const shop = defineFunction({
   state: { sold: crdt.counter() },
   handlers: { sell: () => undefined },
 });
-const answer = {
-  value: new Uint8Array(0),
-  degraded: false,
-  seen: undefined,
-  copies: 1,
-  synced: false,
-  hops: 0,
-  node: "a",
-};
-const released = { value: answer.value, degraded: false, fromDedupe: false, seen: [] };
+const reply = emptyReply(0, "b");
+const released = { value: reply.value, degraded: false, fromDedupe: false, seen: [] };
 
 /** A cart to which each of these writers has sent a call of a shop of its own. */
 function sent(writers: readonly number[], name = "cart/alice"): Entity {
@@ -52,10 +48,13 @@ function sent(writers: readonly number[], name = "cart/alice"): Entity {
 /** A driver over one entity, whose changes are committed by `commit`. */
 function stage(entity: Entity) {
   const time = new VirtualTime({ seed: 1 });
-  const calls: { request: NodeCallRequest; done: (end: NodeCallEnd) => void }[] = [];
+  /** What has gone straight to the targets' primary, and what `NodeCaller` was asked to retry. */
+  const calls: { request: CallMessage; attempt: Attempt }[] = [];
+  const retries: { request: NodeCallRequest; done: (end: NodeCallEnd) => void }[] = [];
   const changes: Change[] = [];
   const ends: ((outcome: TurnOutcome) => void)[] = [];
   const told: unknown[] = [];
+  const cancelled: number[] = [];
   const replica = {
     writer: 2,
     serving: "primary",
@@ -74,6 +73,13 @@ function stage(entity: Entity) {
   const clock = { now: 0 };
   const platform = time.node("a");
   const parts = {
+    self: "a",
+    routes: { primaryOf: () => "b", tableId: 0 },
+    links: { link: () => ({}) },
+    attempts: {
+      send: (_: string, request: CallMessage, attempt: Attempt) => calls.push({ request, attempt }),
+      cancel: (id: number) => cancelled.push(id),
+    },
     platform,
     timers: platform.timers,
     defects: new Defects(time.clock, silentLogger),
@@ -89,7 +95,7 @@ function stage(entity: Entity) {
     addresses: new Addresses(64),
     caller: {
       call: (request: NodeCallRequest, done: (end: NodeCallEnd) => void) =>
-        calls.push({ request, done }),
+        retries.push({ request, done }),
       change: (...change: unknown[]) => {
         told.push(change.slice(0, 3));
         return Promise.resolve();
@@ -99,6 +105,7 @@ function stage(entity: Entity) {
     partitions: {
       perform: () => undefined,
       replica: () => replica,
+      isPrimary: () => false,
     },
     events: { tell: () => undefined },
     buggify: { settledMin: 1 },
@@ -106,7 +113,8 @@ function stage(entity: Entity) {
   const driver = new OutboxDriver(parts as unknown as OutboxDriverOptions);
   const { onCommit } = driver.hooks({ ...(parts as unknown as TurnServices), isHeld: () => false });
   const committed = (changed: Entity) => onCommit!(1, changed, "commit");
-  return { time, driver, committed, parts, calls, changes, ends, told, replica, clock };
+  const seen = { calls, retries, cancelled };
+  return { time, driver, committed, parts, ...seen, changes, ends, told, replica, clock };
 }
 
 test("a delivered call is confirmed also beside a refused one of another writer with its number", async () => {
@@ -116,13 +124,9 @@ test("a delivered call is confirmed also beside a refused one of another writer 
   const { time, committed, calls, changes } = stage(entity);
   committed(entity);
   assert.equal(calls.length, 2);
-  for (const { request, done } of calls) {
-    if (request.key === "of-2") {
-      done({ type: "failed", error: new LatticeError("not_found", "no such shop") });
-    } else {
-      done({ type: "ok", ...answer });
-    }
-  }
+  const refusal = failureOf(0, new LatticeError("not_found", "no such shop"), "b");
+  for (const { request, attempt } of calls)
+    attempt.answered(request.key === "of-2" ? refusal : reply);
   await time.run();
   assert.equal(changes.length, 1);
   const draft = new Draft({ entity, shape: {}, writer: 2, hybridTime: entity.hybridTime + 1 });
@@ -135,22 +139,31 @@ test("a delivered call is confirmed also beside a refused one of another writer 
   );
 });
 
-test("without a majority, nothing is delivered that an earlier primary has left", async () => {
+test("without a majority, nothing is delivered", async () => {
   const entity = sent([2, 4]);
-  const { time, committed, calls, replica } = stage(entity);
+  const { time, committed, calls, retries, replica } = stage(entity);
   replica.serving = "degraded";
   committed(entity);
-  await time.run({ untilAt: time.clock.now() + 60_000 });
-  const asked = (): string[] => calls.map(({ request }) => request.key);
-  assert.deepEqual(asked(), ["of-2"]);
+  await time.sleep(60_000);
+  assert.deepEqual([calls, retries], [[], []]);
   replica.serving = "primary";
-  await time.run({ untilAt: time.clock.now() + 60_000 });
-  assert.deepEqual(asked(), ["of-2", "of-4"]);
+  await time.sleep(60_000);
+  assert.deepEqual(retries.map(({ request }) => request.key).sort(), ["of-2", "of-4"]);
+});
+
+test("a call that gets no answer in time is cancelled, and then looks for another owner", async () => {
+  const entity = sent([2]);
+  const { time, committed, calls, retries, cancelled } = stage(entity);
+  committed(entity);
+  await time.sleep(calls[0]!.request.timeoutMs - 1);
+  assert.deepEqual([cancelled, retries], [[], []]);
+  await time.sleep(1_000);
+  assert.deepEqual([cancelled, retries.map(({ request }) => request.isRetry)], [[1], [true]]);
 });
 
 test("what was delivered before is not made again while the word of it waits to be committed", async () => {
   const entity = sent([2, 4]);
-  const { time, committed, calls, replica } = stage(entity);
+  const { time, committed, calls, retries, replica } = stage(entity);
   const newest = entity.clone();
   const draft = new Draft({ entity: newest, shape: {}, writer: 4, hybridTime: 9 });
   draft.confirmSent(entity.outbox.entries.filter(({ writer }) => writer === 4));
@@ -158,25 +171,23 @@ test("what was delivered before is not made again while the word of it waits to 
   replica.tip = () => newest;
   committed(entity);
   await time.run({ untilAt: time.clock.now() + 60_000 });
-  assert.deepEqual(
-    calls.map(({ request }) => request.key),
-    ["of-2"],
-  );
+  const keys = [...calls, ...retries].map(({ request }) => request.key);
+  assert.deepEqual(new Set(keys), new Set(["of-2"]));
 });
 
 test("what a delivery makes another entity send is known to be out once it is", () => {
   const [alice, bob] = [sent([2]), sent([2], "cart/bob")];
   const { driver, committed, calls, parts } = stage(alice);
-  parts.caller.call = (request, done) => {
-    calls.push({ request, done });
+  parts.attempts.send = (_node, request, attempt) => {
+    calls.push({ request, attempt });
     if (calls.length === 1) committed(bob);
     return calls.length;
   };
   committed(alice);
-  assert.deepEqual([calls.length, driver.depth], [2, 2]);
+  assert.deepEqual([calls.length, driver.delivery.depth], [2, 2]);
   committed(Entity.create("cart/bob"));
   committed(Entity.create("cart/alice"));
-  assert.equal(driver.depth, 0);
+  assert.equal(driver.delivery.depth, 0);
 });
 
 test("a target is told that a send is over when a majority holds that, with the end of all attempts", async () => {
@@ -189,7 +200,7 @@ test("a target is told that a send is over when a majority holds that, with the 
       const { time, committed, calls, ends, told } = stage(entity);
       committed(entity);
       const { endsAt } = calls[0]!.request.metadata;
-      calls[0]!.done({ type: "ok", ...answer });
+      calls[0]!.attempt.answered(reply);
       await time.run({ untilAt: time.clock.now() + 10 });
       assert.deepEqual(told, []);
       ends[0]!({ type: "ok", ...released, synced: false, copies });
@@ -202,7 +213,7 @@ test("a target is told that a send is over when a majority holds that, with the 
 
 test("no attempt ends later than a majority knows", async () => {
   const entity = sent([2]);
-  const { time, committed, calls, replica, clock } = stage(entity);
+  const { time, committed, calls, retries, replica, clock } = stage(entity);
   clock.now = 70_000;
   committed(entity);
   assert.deepEqual([calls.length, replica.deliveryDeadline], [0, 140_000]);
@@ -212,8 +223,9 @@ test("no attempt ends later than a majority knows", async () => {
   await time.run({ untilAt: time.clock.now() + 100 });
   assert.equal(calls[0]!.request.metadata.endsAt, 140_000);
   // The target's clock is ahead.
+  calls[0]!.attempt.answered(lateFailure(0, 500_000, "b"));
   const error = new LatticeError("unavailable", "it had ended");
-  calls[0]!.done({ type: "failed", error, lateAt: 500_000 });
+  retries[0]!.done({ type: "failed", error, lateAt: 500_000 });
   assert.equal(replica.deliveryDeadline, 560_000);
 });
 
