@@ -5,7 +5,6 @@
  * connection.
  */
 import type { KeyCache } from "./key-cache.ts";
-import { noSlot, type KeyTable } from "./key-table.ts";
 import { MalformedBytes } from "./malformed.ts";
 import { decodeUtf8 } from "./utf8.ts";
 
@@ -142,15 +141,6 @@ export class ByteReader {
     const start = this.#at;
     this.#at = start + length;
     return cache.decode(this.#bytes, start, this.#at);
-  }
-
-  /**
-   * Looks up the next `length` bytes in `table`, as a key of the function `owner`, and returns the
-   * key's slot or `noSlot`. The bytes are not consumed.
-   */
-  slotOf(length: number, table: KeyTable<unknown>, owner: string): number {
-    if (length > this.#end - this.#at) return noSlot;
-    return table.find(owner, this.#bytes, this.#at, this.#at + length);
   }
 
   /** Goes back to an earlier `position`. */

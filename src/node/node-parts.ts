@@ -461,7 +461,6 @@ export class NodeParts {
       platform,
       timers: this.scheduler,
       transport,
-      keys: this.addresses.keys,
       hasSecret: this.settings.secrets.length > 0,
       events: this.#wiring.linkEvents(this),
       local: () => this.#local(),

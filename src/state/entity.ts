@@ -154,7 +154,7 @@ export class Entity implements EntityParts {
     return { bytes, summary: this.#summaryWith(hash53(writeImage(this, Infinity, encoded))) };
   }
 
-  /** Loads the parts that a call usually needs into the CPU cache. The result has no meaning. */
+  /** Loads the parts that a commit usually needs into the CPU cache. The result has no meaning. */
   prefetch(): number {
     const parts =
       this.contents.prefetch() + this.context.get(0) + (this.dedupeIfAny?.prefetch() ?? 0);

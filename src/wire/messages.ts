@@ -258,11 +258,6 @@ export interface CallMessage {
   readonly hop: number;
   readonly functionName: string;
   readonly key: string;
-  /**
-   * The key's slot in the receiver's key cache (`KeyTable`), or `noSlot` if it is not cached. This
-   * field is not sent over the wire.
-   */
-  readonly keySlot?: number;
   readonly operation: string;
   readonly metadata: CallMetadata;
   /** The time left until the call's deadline when it was sent. */

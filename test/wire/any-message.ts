@@ -1,5 +1,4 @@
 /** Arbitrary messages of every type, within what the wire accepts. */
-import { noSlot } from "../../src/codec/key-table.ts";
 import fc from "fast-check";
 import { transactionOf } from "../../src/wire/transaction.ts";
 import type { Acks, OwnReadFrom, WhenSplit } from "../../src/model/acks.ts";
@@ -320,7 +319,6 @@ const fields: Fields = {
     retry: flag,
     degradedAllowed: flag,
     piped: flag,
-    keySlot: fc.constant(noSlot),
     seen: maybe(logPosition),
     input: bytes,
   }),

@@ -1,5 +1,4 @@
 /** One direction of a connection, without a network. */
-import { noSlot } from "../../src/codec/key-table.ts";
 import { protocolMax } from "../../src/wire/agreement.ts";
 import { LinkDecoder, LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
 import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
@@ -14,7 +13,7 @@ export class Link {
 
   constructor(kind: LinkKind = "data", protocol = protocolMax) {
     this.encoder = new LinkEncoder(nodeFrameLimits, { protocol });
-    this.decoder = new LinkDecoder(nodeFrameLimits, undefined, { protocol });
+    this.decoder = new LinkDecoder(nodeFrameLimits, { protocol });
     this.encoder.become(kind);
     this.decoder.become(kind);
   }
@@ -51,7 +50,6 @@ export function callMessage(changes: CallChanges = {}): CallMessage {
     tableId: 3,
     functionName: "cart",
     key: "alice",
-    keySlot: noSlot,
     timeoutMs: 500,
     input: new Uint8Array(0),
     ...changes,

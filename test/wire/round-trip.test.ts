@@ -87,7 +87,7 @@ test("a field that came with a version is sent from that version on", () => {
     const bytes = new ByteReader();
     bytes.reset(sent);
     const names = new ReceiverNames(linkRules.data);
-    return [hex(sent), field.read({ agreed, bytes, names, keys: undefined, principal: undefined })];
+    return [hex(sent), field.read({ agreed, bytes, names, principal: undefined })];
   };
   assert.deepEqual(pass(8, { old: 1, fresh: 2, rare: 3 }), [
     "01020103",

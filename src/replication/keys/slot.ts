@@ -22,7 +22,6 @@ export interface Service<E> {
   isDurable(touched: Touched): boolean;
   copiesForRead(touched: Touched, acks: Acks): number;
   commitAlone(slot: Slot<E>, commit: Commit): void;
-  prefetch(): number;
 }
 
 /** The term and position at which an entity was last changed. */
@@ -157,11 +156,6 @@ export class Slot<E> {
   /** The number of copies that hold the entity, or 0 if the answer to a read must wait for more. */
   copiesForRead(acks: Acks): number {
     return this.isServed ? this.leadership.copiesForRead(this, acks) : 0;
-  }
-
-  /** Pulls the objects that a commit needs into the CPU cache. The result has no meaning. */
-  prefetch(): number {
-    return this.retryBytes + this.leadership.prefetch();
   }
 
   /**

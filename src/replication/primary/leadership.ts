@@ -422,17 +422,11 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#copy.appendCommittedTo(slot, commit);
   }
 
-  /** Pulls the objects that a commit needs into the CPU cache. The result has no meaning. */
-  prefetch(): number {
-    const ofStream = this.canCommitLocally ? 0 : this.prefetchStream();
-    return this.writer + this.watermark + this.#copy.prefetch() + ofStream;
-  }
-
   /**
    * Pulls the objects needed for replicating to followers into the CPU cache. The result has no
    * meaning.
    */
-  prefetchStream(): number {
+  prefetch(): number {
     let sum = this.waiters.size + this.tips.aheadCount + this.#ownerLinks.length;
     for (const link of this.#links) sum += link.acked;
     return sum + this.#copy.owners.processes.length + this.#copy.logLength;

@@ -4,12 +4,10 @@
  * bounded however many keys are called. Lookups go by function, then by key, which avoids building
  * a name.
  */
-import { KeyTable, noSlot } from "../../codec/key-table.ts";
 import { EntityAddress } from "../turns/entity-address.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import { partitionOf } from "../../ring/partition.ts";
-import type { CallMessage } from "../../wire/messages.ts";
 
 type Generation = Map<string, Map<string, EntityAddress>>;
 
@@ -18,11 +16,6 @@ const generationSize = 32_768;
 
 export class Addresses {
   readonly #partitionCount: number;
-  /**
-   * The recently cached entity addresses that have short keys, indexed so that the decoder can look
-   * them up while it reads a frame.
-   */
-  readonly keys = new KeyTable<EntityAddress>();
   #young: Generation = new Map();
   #old: Generation = new Map();
   #youngCount = 0;
@@ -39,13 +32,6 @@ export class Addresses {
     return this.#young.get(functionName)?.get(key) ?? this.#renew(functionName, key);
   }
 
-  /** Returns the cached address of a call's entity, if that entity was called recently. */
-  known(call: CallMessage): EntityAddress | undefined {
-    const { functionName, key, keySlot = noSlot } = call;
-    const found = keySlot === noSlot ? undefined : this.keys.at(keySlot);
-    return found ?? this.#young.get(functionName)?.get(key);
-  }
-
   ofName(name: EntityName): EntityAddress {
     const { functionName, key } = splitEntityName(name);
     return this.of(functionName, key);
@@ -57,13 +43,11 @@ export class Addresses {
       this.#old = this.#young;
       this.#young = new Map();
       this.#youngCount = 0;
-      this.keys.clear();
     }
     this.#youngCount += 1;
     const addresses = this.#young.get(functionName);
     if (addresses === undefined) this.#young.set(functionName, new Map([[key, address]]));
     else addresses.set(key, address);
-    this.keys.put(functionName, key, address);
     return address;
   }
 

@@ -32,7 +32,6 @@ import type { NodeRequests } from "./node-requests.ts";
 import { failureOf, ServedCall, type CallUnderWay, type Origin } from "./served-call.ts";
 import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./newest-read.ts";
 import { checkStagesForClients, Pipes, stagesOf, type StageCaller } from "./piped-call.ts";
-import { Prefetch } from "./prefetch.ts";
 import { mayHaveCopies, SharedRuns } from "./shared-runs.ts";
 import { WaitingCalls, type WaitingCall } from "./waiting-calls.ts";
 
@@ -84,7 +83,6 @@ export class CallServer {
   readonly #options: CallServerOptions;
   readonly #isLinked = (node: NodeId): boolean => this.#options.links.link(node) !== undefined;
   readonly #waiting: WaitingCalls;
-  readonly #prefetch: Prefetch;
   readonly #shared: SharedRuns;
   /** Serves queries that read from several owners (`readFrom: n`). */
   readonly newestReads: NewestReads;
@@ -99,7 +97,6 @@ export class CallServer {
 
   constructor(options: CallServerOptions) {
     this.#options = options;
-    this.#prefetch = new Prefetch(options.addresses, options.turns.meter.metering);
     this.#shared = new SharedRuns(options.clock);
     this.newestReads = new NewestReads({
       ...options,
@@ -155,13 +152,9 @@ export class CallServer {
     this.#waiting.close();
   }
 
-  /**
-   * Prefetches the data of calls that arrived in one frame, and returns their cached addresses.
-   * Call this before serving them.
-   */
-  beginFrame(calls: readonly CallMessage[]): readonly (EntityAddress | undefined)[] {
+  /** Marks the start of calls that arrived in one frame, whose usage is measured together. */
+  beginFrame(): void {
     this.#options.turns.meter.beginFrame();
-    return this.#prefetch.run(calls);
   }
 
   /**

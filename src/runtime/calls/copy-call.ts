@@ -2,10 +2,9 @@
  * Copies a call field by field, in the order of a decoded call. A spread would give the copy another
  * hidden type, and V8 would compile the whole path of a call again in the middle of a failover.
  */
-import { noSlot } from "../../codec/key-table.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 
-export function copyCall(call: CallMessage, id: number, timeoutMs: number): Required<CallMessage> {
+export function copyCall(call: CallMessage, id: number, timeoutMs: number): CallMessage {
   return {
     type: "call",
     id,
@@ -14,7 +13,6 @@ export function copyCall(call: CallMessage, id: number, timeoutMs: number): Requ
     hop: call.hop,
     functionName: call.functionName,
     key: call.key,
-    keySlot: call.keySlot ?? noSlot,
     operation: call.operation,
     metadata: call.metadata,
     timeoutMs,

@@ -2,7 +2,6 @@
  * One call that this node makes on behalf of its own handles, a handler or an outbox. It goes to
  * the key's primary, over a link or locally, and the call engine decides on retries.
  */
-import { noSlot } from "../../codec/key-table.ts";
 import type { WhenSplit } from "../../model/acks.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError, ofCall, withDetails } from "../../model/error.ts";
@@ -456,8 +455,6 @@ export class NodeCall
       hop: 1,
       functionName: this.functionName,
       key: this.key,
-      // With the same fields as a decoded call, V8 sees one kind of object.
-      keySlot: noSlot,
       operation: this.operation,
       metadata: this.metadata,
       timeoutMs: Math.max(1, Math.ceil(this.deadlineAt - this.#owner.now())),

@@ -3,7 +3,6 @@
  * operations, and must be safe to repeat, because a sender that gets no answer asks again.
  * Where the link between two nodes is broken, a third passes them on (`detours.ts`).
  */
-import { noSlot } from "../../codec/key-table.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { assert } from "../../model/assert.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
@@ -205,7 +204,6 @@ function callOf({ operation, functionName, input, timeoutMs }: NodeRequest): Cal
     hop: 1,
     functionName,
     key: "",
-    keySlot: noSlot,
     operation,
     metadata: plainMetadata,
     timeoutMs: Math.max(1, Math.ceil(timeoutMs)),

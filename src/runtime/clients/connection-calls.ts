@@ -8,9 +8,7 @@ import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import { unconnectedSuffix, type NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { noSlot } from "../../codec/key-table.ts";
 import { isInternalName } from "../registry/internal-name.ts";
-import type { EntityAddress } from "../turns/entity-address.ts";
 import { endsAheadMsMax } from "../turns/retention.ts";
 import type {
   CallMessage,
@@ -92,12 +90,12 @@ export class ConnectionCalls implements Origin {
 
   /** Serves calls that arrived in one frame. */
   serveAll(calls: readonly CallMessage[]): void {
-    const addresses = this.#server.beginFrame(calls);
+    this.#server.beginFrame();
     let arrivedAt = this.#server.now();
     try {
-      for (let index = 0; index < calls.length; index++) {
+      for (const call of calls) {
         const { servedCount } = this.#server;
-        this.serve(calls[index]!, addresses[index], arrivedAt);
+        this.serve(call, arrivedAt);
         // Reads the clock again, so that the next call is not charged for the time that this one
         // took.
         if (this.#server.servedCount === servedCount) arrivedAt = this.#server.now();
@@ -107,20 +105,17 @@ export class ConnectionCalls implements Origin {
     }
   }
 
-  /**
-   * Serves one call, unless it is refused or must wait until the caller has read earlier answers.
-   * @param known the entity's address, if it was already looked up
-   */
-  serve(call: CallMessage, known?: EntityAddress, arrivedAt = this.#server.now()): void {
+  /** Serves one call, unless it is refused or must wait until the caller has read earlier answers. */
+  serve(call: CallMessage, arrivedAt = this.#server.now()): void {
     const unreadMs = this.#server.unreadMs(arrivedAt);
     const waitedMs = unreadMs === 0 ? 0 : socketWaitMs(call, unreadMs, this.#server.endAfter(0));
-    if (waitedMs === 0) this.#admit(call, known, arrivedAt);
+    if (waitedMs === 0) this.#admit(call, arrivedAt);
     else if (waitedMs < call.timeoutMs) {
-      this.#admit(copyCall(call, call.id, call.timeoutMs - waitedMs), known, arrivedAt);
+      this.#admit(copyCall(call, call.id, call.timeoutMs - waitedMs), arrivedAt);
     } else this.answer(lateFailure(call.id, this.#server.endAfter(0), this.#self));
   }
 
-  #admit(call: CallMessage, known: EntityAddress | undefined, arrivedAt: number): void {
+  #admit(call: CallMessage, arrivedAt: number): void {
     // Nodes do not wait for room as clients do, so their bursts are bounded by the backlog.
     const bound = this.node === "" ? this.#bound : this.#bound + this.#server.backlogCount;
     const isInUse = this.#underWay.get(call.id) !== undefined;
@@ -134,17 +129,13 @@ export class ConnectionCalls implements Origin {
     }
     const underWay =
       this.node === ""
-        ? this.#serveClient(call, known, arrivedAt)
-        : this.#server.serve(call, this, known, arrivedAt);
+        ? this.#serveClient(call, arrivedAt)
+        : this.#server.serve(call, this, undefined, arrivedAt);
     if (underWay !== undefined) this.#underWay.set(call.id, underWay);
   }
 
   /** Validates and authorizes a client's call, then serves it. */
-  #serveClient(
-    call: CallMessage,
-    known: EntityAddress | undefined,
-    arrivedAt: number,
-  ): CallUnderWay | undefined {
+  #serveClient(call: CallMessage, arrivedAt: number): CallUnderWay | undefined {
     try {
       this.#check(call);
     } catch (error) {
@@ -167,7 +158,7 @@ export class ConnectionCalls implements Origin {
         return undefined;
       }
     }
-    return this.#server.serve(leg, this, known, arrivedAt);
+    return this.#server.serve(leg, this, undefined, arrivedAt);
   }
 
   #check(call: CallMessage): void {
@@ -192,8 +183,7 @@ export class ConnectionCalls implements Origin {
     for (const { call, arrivedAt } of held) {
       const now = this.#server.now();
       const timeoutMs = Math.max(0, call.timeoutMs - (now - arrivedAt));
-      // The key table of the connection may have changed meanwhile.
-      this.#admit({ ...call, timeoutMs, keySlot: noSlot }, undefined, now);
+      this.#admit(copyCall(call, call.id, timeoutMs), now);
     }
   }
 

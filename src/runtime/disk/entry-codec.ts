@@ -107,7 +107,7 @@ export function encodeEntry(value: PlainEntry): Uint8Array {
  */
 export function decodeEntries(from: Uint8Array, take: (entry: JournalEntry) => void): void {
   const reader = new ByteReader(from);
-  const incoming = { agreed, bytes: reader, names, keys: undefined, principal: undefined };
+  const incoming = { agreed, bytes: reader, names, principal: undefined };
   while (reader.remaining > 0) {
     const version = reader.u8();
     if (version !== format) {
@@ -131,5 +131,5 @@ export function encodePart(value: ImagePart): Uint8Array {
 export function decodePart(record: Uint8Array): ImagePart | undefined {
   if (record[0] !== partFormat) return undefined;
   const reader = new ByteReader(record.slice(1));
-  return part.read({ agreed, bytes: reader, names, keys: undefined, principal: undefined });
+  return part.read({ agreed, bytes: reader, names, principal: undefined });
 }

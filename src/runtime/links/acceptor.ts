@@ -16,7 +16,6 @@ import { MessageChannel, type MessageHandlers } from "../../transport/message-ch
 import type { Connection, ConnectionHandlers } from "../../transport/transport.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { isSecretProblem, secretMissingText } from "../../wire/link-secret-texts.ts";
-import type { CallKeys } from "../../wire/codecs/field.ts";
 import { nodeFrameLimits } from "../../wire/codecs/node-codecs.ts";
 import type { HelloMessage, Message, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
 import {
@@ -35,8 +34,6 @@ export interface AcceptorOptions {
   readonly platform: Platform;
   /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
-  /** The keys of recently called entities, which speed up the decoding of calls. */
-  readonly keys: CallKeys;
   /** Whether nodes have to prove that they know the cluster's secret. */
   readonly hasSecret: boolean;
   local(): LocalIdentity;
@@ -112,7 +109,6 @@ export class Acceptor {
     const { channel, events } = MessageChannel.accept(connection, {
       timers: this.#options.platform.timers,
       limits: nodeFrameLimits,
-      keys: this.#options.keys,
       handlers: {
         message: (message) => {
           if (next !== undefined) {

@@ -54,7 +54,6 @@ export interface LinksOptions extends Pick<
   AcceptorOptions,
   | "platform"
   | "timers"
-  | "keys"
   | "hasSecret"
   | "local"
   | "refuseOrigin"

@@ -80,14 +80,6 @@ export class Metering {
   }
 
   /**
-   * Warms the CPU cache with the entity's usage counters, if it has any. The return value is
-   * meaningless.
-   */
-  prefetch({ meterGeneration, meterPlace }: EntityAddress): number {
-    return meterGeneration === this.#generation ? this.#rows[meterPlace]! : 0;
-  }
-
-  /**
    * Returns the usage of the named functions, in the same order. It takes one pass over all keys.
    * @param topCount how many keys to list per function, 0 … 1,000
    */

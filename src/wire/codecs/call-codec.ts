@@ -6,7 +6,6 @@
  * message.
  */
 import { emptyBytes, type ByteReader } from "../../codec/byte-reader.ts";
-import { KeyTable, noSlot } from "../../codec/key-table.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
 import { readTraceparent, writeTraceparent } from "../../codec/traceparent-bytes.ts";
 import { sharedEncoding } from "../../codec/value-bytes.ts";
@@ -24,7 +23,6 @@ import {
   struct,
   text,
   varint,
-  type CallKeys,
   type Field,
   type Incoming,
   type Outgoing,
@@ -58,8 +56,6 @@ const ageId = text(ageIdBytesMax);
 const path = text(pathBytesMax);
 const chain: Field<readonly string[]> = list(text(entityBytesMax), limits.callDepthMax);
 const readTag = since(11, text(readTagBytesMax), "");
-/** An empty key table, for receivers that do not cache the keys of calls. */
-const noKeys: CallKeys = /* @__PURE__ */ new KeyTable();
 
 /**
  * The codec of a log position and its term. The id of the process that leads the term is sent as an
@@ -154,7 +150,7 @@ function partsOf({ metadata, received, seen }: CallMessage, acks: number): numbe
 }
 
 export function readCall(from: Incoming): CallMessage {
-  const { bytes, names, keys = noKeys } = from;
+  const { bytes, names } = from;
   const present = readParts(bytes);
   const flags = bytes.varint();
   const id = bytes.varint();
@@ -162,10 +158,7 @@ export function readCall(from: Incoming): CallMessage {
   const tableId = bytes.u32();
   const hop = bytes.u8();
   const functionName = names.read(bytes);
-  const keyLength = bytes.varint();
-  const keySlot = bytes.slotOf(keyLength, keys, functionName);
-  const keyText = keySlot === noSlot ? readKey(bytes, keyLength) : keys.keyAt(keySlot);
-  if (keySlot !== noSlot) bytes.skip(keyLength);
+  const keyText = readKey(bytes, bytes.varint());
   const operation = names.read(bytes);
   const timeoutMs = bytes.varint();
   const protection = readProtection(from, (present & parts.protection) !== 0);
@@ -182,7 +175,6 @@ export function readCall(from: Incoming): CallMessage {
     hop,
     functionName,
     key: keyText,
-    keySlot,
     operation,
     metadata: {
       caller: protection.caller,

@@ -5,7 +5,6 @@
  */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
-import type { KeyTable } from "../../codec/key-table.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
 import { utf8Length } from "../../codec/utf8.ts";
 import { assert } from "../../model/assert.ts";
@@ -25,18 +24,11 @@ export interface Outgoing {
   readonly names: SenderNames;
 }
 
-/**
- * A node's cache of known keys, which lets the decoder look up a call's key without building a
- * string.
- */
-export type CallKeys = KeyTable<unknown>;
-
 /** The state used to decode a connection's incoming messages. */
 export interface Incoming {
   readonly agreed: Agreed;
   readonly bytes: ByteReader;
   readonly names: ReceiverNames;
-  readonly keys: CallKeys | undefined;
   /**
    * The id of the client's principal, which overrides any that its calls claim; `undefined` between
    * nodes.

@@ -18,7 +18,7 @@ import { protocolMax } from "../agreement.ts";
 import { oversizedInput, readReply, writeCall } from "./call-codec.ts";
 import { closeCodes, type CloseAdvice } from "../close-codes.ts";
 import type { EncodedTable } from "./encoded-table.ts";
-import type { Agreed, CallKeys, Incoming, Outgoing } from "./field.ts";
+import type { Agreed, Incoming, Outgoing } from "./field.ts";
 import { FragmentAssembly, fragmentedBytesMax, fragmentsOf, isFragment } from "./fragments.ts";
 import { ReceiverNames, SenderNames } from "./link-names.ts";
 import { linkRules, type LinkKind, type LinkRules } from "../link-rules.ts";
@@ -209,16 +209,12 @@ export class LinkDecoder {
   #isDecoding = false;
   #advice: CloseAdvice | undefined;
 
-  /**
-   * @param keys the cache in which the keys of incoming calls are looked up
-   * @param agreed the negotiated protocol version, shared with this connection's encoder
-   */
-  constructor(frameLimits: FrameLimits, keys?: CallKeys, agreed: Agreed = newestProtocol()) {
+  /** @param agreed the negotiated protocol version, shared with this connection's encoder */
+  constructor(frameLimits: FrameLimits, agreed: Agreed = newestProtocol()) {
     this.#from = {
       agreed,
       bytes: new ByteReader(),
       names: new ReceiverNames(linkRules.greeting),
-      keys,
       principal: undefined,
     };
     this.#codecs = frameLimits.codecs;
