@@ -16,6 +16,7 @@ import type { Defects } from "../diagnostics/defects.ts";
 import type { Runtime } from "../feature.ts";
 import type { Hooks } from "../hooks.ts";
 import { isInternalName } from "../registry/internal-name.ts";
+import type { EntityAddress } from "../turns/entity-address.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { BackgroundAsks } from "./background-asks.ts";
@@ -94,7 +95,7 @@ export class OutboxDriver implements OutboxPort {
     this.#courier.stop();
   }
 
-  addressOf({ functionName, key }: OutboxEntry) {
+  addressOf({ functionName, key }: OutboxEntry): EntityAddress {
     return this.#options.addresses.of(functionName, key);
   }
 
