@@ -3,7 +3,7 @@ import { atPlaces, type ClusterBench, type Target } from "../lib/cluster-bench.t
 import { closed } from "../lib/load.ts";
 import { callingTimersAgainst, composingAgainst, passingTimeAgainst } from "./composing-bench.ts";
 import { copiesBench, copiesName } from "./copies-bench.ts";
-import { flightsBench } from "./flights-bench.ts";
+import { flightsAgainst } from "./flights-bench.ts";
 import { benchNameOf, scaleOutBench } from "./scale-out/bench.ts";
 import { layoutNames } from "./scale-out/layouts.ts";
 import { signInAgainst } from "./sign-in-bench.ts";
@@ -18,7 +18,7 @@ export const comparisons: Readonly<Record<string, (commit: string) => ClusterBen
   composing: composingAgainst,
   "passing-time": passingTimeAgainst,
   "calling-timers": callingTimersAgainst,
-  flights: flightsBench,
+  flights: flightsAgainst,
   "sign-in": signInAgainst,
   [coldReadsName]: coldReadsAgainst,
   [copiesName]: copiesBench,

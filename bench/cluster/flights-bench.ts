@@ -3,19 +3,18 @@ import { atPlaces, type ClusterBench, type Place, type Target } from "../lib/clu
 import { closed } from "../lib/load.ts";
 
 const pass = closed(256, { callCount: 20_000 });
-const cold: Place = ["flights-on-three-new", { ...pass, ageMs: 0 }];
+const firstPass = { ...pass, ageMs: 0 };
+const warm: Place = ["flights-on-three", pass];
+const cold: Place = ["flights-on-three-new", firstPass];
 const onePartition: Place = ["flights-one-partition", pass];
 const redis: Place = ["flights-on-redis", pass];
 const measured = "serverUsPerCall";
 
-/** @param commit a commit whose warm nodes are measured too */
-export function flightsBench(commit?: string): ClusterBench {
-  const warm: Place = [commit === undefined ? "flights-on-three" : "tree-flights", pass];
-  const earlier: Place[] = commit === undefined ? [] : [["baseline-flights", pass]];
+export function flightsBench(): ClusterBench {
   return {
     name: "flights",
     title: "The flights of npm start, on 3 nodes and on 1",
-    ...atPlaces([warm, ...earlier, onePartition, cold, ["flights-on-one", pass], redis]),
+    ...atPlaces([warm, onePartition, cold, ["flights-on-one", pass], redis]),
     references: ["flights-on-redis"],
     // Ten such rounds are two passes, after which V8 has compiled the path of a flight.
     warmUpLoads: [closed(256, { callCount: 4_000 })],
@@ -29,9 +28,26 @@ export function flightsBench(commit?: string): ClusterBench {
         to: warm,
       },
       target("the first pass, beside a warm one", cold, warm, 2),
-      ...earlier.map((place) => target(`3 warm nodes, beside ${commit}`, warm, place, 1)),
     ],
   };
+}
+
+export function flightsAgainst(commit: string): ClusterBench {
+  const pairs = [
+    ["3 warm nodes", "flights", pass],
+    ["1 warm node", "flights-on-one", pass],
+    ["3 new nodes", "flights-new", firstPass],
+  ] as const;
+  const places: Place[] = [redis];
+  const targets = [target("3 warm nodes, beside Redis", ["tree-flights", pass], redis, 4)];
+  for (const [what, ending, load] of pairs) {
+    const own: Place = [`tree-${ending}`, load];
+    const other: Place = [`baseline-${ending}`, load];
+    places.push(own, other);
+    targets.push(target(`${what}, beside ${commit}`, own, other, 1));
+  }
+  const title = `The flights of npm start, beside ${commit}`;
+  return { ...flightsBench(), title, ...atPlaces(places), targets };
 }
 
 function target(what: string, of: Place, to: Place, atMost: number): Target {

@@ -136,15 +136,12 @@ function profileName({ subject, role, addresses }: HostProcessOptions): string {
   return `${subject}-${role}-${addresses.length}.cpuprofile`;
 }
 
-/**
- * The flags of Node.js for a subject's servers. The flights run as `npm start` runs them, which up to
- * 0.4.0 set none.
- */
+/** The flags of Node.js for a subject's servers. The flights run as `npm start` runs them. */
 function serverFlagsOf(name: SubjectName): readonly string[] {
   // While a node waits for its turn, V8 would shrink its heap and drop compiled code. A web
   // application then needs several repetitions to warm up again.
   if (isScaleOut(name)) return ["--no-memory-reducer"];
-  return /^(?:flights-on-(?:one|three)|flights-one-partition|tree-flights)/.test(name)
+  return /^(?:flights-on-(?:one|three)|flights-one-partition|(?:tree|baseline)-flights)/.test(name)
     ? youngGenerationFlags()
     : [];
 }
