@@ -177,10 +177,16 @@ export class LossRun {
         const asked = this.#cluster.running().find((one) => knowsAsMissing(one, id));
         if (this.#cluster.life(id).state !== "up") asked?.forget(id);
       }
+      this.#replaceIfAsked(problem);
       await time.sleep(1_000);
     }
     this.#check("R2", "the partitions stay lost");
     return false;
+  }
+
+  #replaceIfAsked(problem: string | undefined): void {
+    if (problem?.includes("start replacements") !== true) return;
+    while (2 * this.#survivors.length <= this.#setting.scenario.replicas) this.#add();
   }
 
   #start(id: NodeId): void {

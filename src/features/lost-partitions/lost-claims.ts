@@ -127,7 +127,8 @@ export class LostClaims {
         return;
       }
     } catch (cause) {
-      throw new LatticeError("unavailable", (cause as Error).message, { cause });
+      const advice = "if too few nodes are left for a majority of the copies, start replacements";
+      throw new LatticeError("unavailable", `${(cause as Error).message}; ${advice}`, { cause });
     }
   }
 }

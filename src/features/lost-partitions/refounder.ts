@@ -86,6 +86,8 @@ export class Refounder {
       try {
         this.isFounding = true;
         await this.#attempt();
+        // The problem stays until now, because an attempt may take longer than anybody waits.
+        this.#outcome.problem = undefined;
         this.#failingSince = Infinity;
       } catch (error) {
         if (!(error instanceof LatticeError)) this.#runtime.defects.note(error);
@@ -108,7 +110,7 @@ export class Refounder {
     const found = await survey(this.#runtime, { partitions: [], epoch: 0 });
     const { lost, awaited, answers } = found;
     const outcome = this.#outcome;
-    Object.assign(outcome, { lostCount: 0, awaited: [], problem: undefined, needsConsent: false });
+    Object.assign(outcome, { lostCount: 0, awaited: [], needsConsent: false });
     if (lost.length === 0) return;
     this.#checkAnswered(awaited);
     Object.assign(outcome, { lostCount: lost.length, awaited });
