@@ -158,7 +158,7 @@ export function readCall(from: Incoming): CallMessage {
   const tableId = bytes.u32();
   const hop = bytes.u8();
   const functionName = names.read(bytes);
-  const keyText = readKey(bytes, bytes.varint());
+  const keyText = bytes.string(keyBytesMax);
   const operation = names.read(bytes);
   const timeoutMs = bytes.varint();
   const protection = readProtection(from, (present & parts.protection) !== 0);
@@ -247,11 +247,6 @@ function readParts(bytes: ByteReader): number {
   const present = bytes.u8();
   if (present > allParts) throw new MalformedBytes("has unknown parts");
   return present;
-}
-
-function readKey(bytes: ByteReader, length: number): string {
-  if (length > keyBytesMax) throw new MalformedBytes("has a key that is too long");
-  return bytes.text(length);
 }
 
 /** The error for a client's call that is too large to send, or `undefined`. */
