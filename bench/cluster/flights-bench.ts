@@ -1,4 +1,4 @@
-/** The servers' processor time for a flight: on new nodes, on warm ones, and in Redis. */
+/** The servers' processor time for a flight: on new nodes, on warm ones, in a crude program, and in Redis. */
 import { atPlaces, type ClusterBench, type Place, type Target } from "../lib/cluster-bench.ts";
 import { closed } from "../lib/load.ts";
 
@@ -7,6 +7,7 @@ const firstPass = { ...pass, ageMs: 0 };
 const warm: Place = ["flights-on-three", pass];
 const cold: Place = ["flights-on-three-new", firstPass];
 const onePartition: Place = ["flights-one-partition", pass];
+const floor: Place = ["flights-floor", pass];
 const redis: Place = ["flights-on-redis", pass];
 const measured = "serverUsPerCall";
 
@@ -14,7 +15,7 @@ export function flightsBench(): ClusterBench {
   return {
     name: "flights",
     title: "The flights of npm start, on 3 nodes and on 1",
-    ...atPlaces([warm, onePartition, cold, ["flights-on-one", pass], redis]),
+    ...atPlaces([warm, onePartition, cold, ["flights-on-one", pass], floor, redis]),
     references: ["flights-on-redis"],
     // Ten such rounds are two passes, after which V8 has compiled the path of a flight.
     warmUpLoads: [closed(256, { callCount: 4_000 })],
@@ -27,6 +28,7 @@ export function flightsBench(): ClusterBench {
         of: onePartition,
         to: warm,
       },
+      { name: "flights", says: "processor time beside the floor", measured, of: warm, to: floor },
       target("the first pass, beside a warm one", cold, warm, 2),
     ],
   };

@@ -166,6 +166,7 @@ const subjects = {
   ],
   "bare-http": [1, async () => (await import("../reference/bare-http.ts")).bareHttp],
   relay: [3, async () => (await import("../reference/relay.ts")).relay],
+  "flights-floor": [3, async () => (await import("../reference/floor/subject.ts")).floor],
   "in-process": [0, async () => (await import("../reference/in-process.ts")).inProcess],
   redis: [1, async () => (await redis()).redis],
   "redis-replicated": [3, async () => (await redis()).redisReplicated],

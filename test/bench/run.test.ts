@@ -103,6 +103,12 @@ test(
   },
 );
 
+test("the flights and their floor count every arrival in the smoke size", () => {
+  const { status, stdout, stderr } = bench("flights", ...smallest);
+  assert.equal(status, 0, stderr);
+  assert.match(stdout, /flights-floor +.*c = /);
+});
+
 test("signing in is measured in its smoke size", () => {
   const { status, stdout, stderr } = bench("sign-in", ...smallest);
   assert.equal(status, 0, stderr);
