@@ -104,6 +104,7 @@ const works: Record<string, readonly Work[]> = {
     ["three warm nodes, one partition", "Redis", flightsInOnePartition],
     ["three new nodes", "Redis", flightsOnNewNodes],
     ["one warm node", "Redis", ["flights-on-one", "flights-on-redis"]],
+    ["three warm nodes", "the floor", ["flights-on-three", "flights-floor"]],
   ],
   transactions: [
     ["uniform transfers, one node", "one server", bankOnOne, "uniform"],
@@ -252,25 +253,24 @@ function flowTable(rows: Rows): string {
   });
 }
 
-/** The nodes hold the data of both operations, so only the first table shows their memory. */
+/**
+ * Only the mix has a capacity, because the rounds of plain calls vary too much for one. The nodes hold
+ * the data of both operations, so their memory is shown once too.
+ */
 function scaleOutTable(rows: Rows, operation: Operation): string {
-  const isWeighed = operation === "mix";
+  const isMix = operation === "mix";
   return table({
-    head: ["", "processor time", "unlinked", "capacity", ...(isWeighed ? ["memory per node"] : [])],
+    head: ["", "processor time", "unlinked", ...(isMix ? ["capacity", "memory per node"] : [])],
     rows: layoutNames.map((layout) => {
+      const isAlone = layouts[layout].nodeCount === 1;
       const cluster = cellAt(placeOf(layout, operation, "cluster"), rows);
       const unlinked = cellAt(placeOf(layout, operation, "unlinked"), rows);
+      const timeOf = (row?: ClusterRow) => (row ? time(row.serverUsPerCall) : missing);
+      const cells = [describeLayout(layout), timeOf(cluster), isAlone ? "" : timeOf(unlinked)];
+      if (!isMix) return cells;
       const { value, spread = [] } = judge(capacity(layout, operation, "cluster"), rows, Infinity);
-      const compared =
-        unlinked === undefined || value === undefined
-          ? [missing, ""]
-          : [time(unlinked.serverUsPerCall), withRange(value, spread)];
-      return [
-        describeLayout(layout),
-        cluster ? time(cluster.serverUsPerCall) : missing,
-        ...(layouts[layout].nodeCount === 1 ? ["", "1 ×"] : compared),
-        ...(isWeighed ? [cluster ? memory(cluster) : ""] : []),
-      ];
+      const gain = value === undefined ? "" : withRange(value, spread);
+      return [...cells, isAlone ? "1 ×" : gain, cluster ? memory(cluster) : ""];
     }),
   });
 }
@@ -299,8 +299,11 @@ function rate({ callsPerS }: ClusterRow): string {
   return `${number(callsPerS)}/s`;
 }
 
+/** A ratio is left out if its repetitions show neither which side is ahead, nor that both are close. */
 function withRange(ratio: number, all: readonly number[]): string {
-  return `${twoDigits(ratio)} × (${twoDigits(Math.min(...all))} to ${twoDigits(Math.max(...all))})`;
+  const [lowest, highest] = [Math.min(...all), Math.max(...all)];
+  if (lowest < 1 && highest > 1 && highest > 2 * lowest) return "unclear";
+  return `${twoDigits(ratio)} × (${twoDigits(lowest)} to ${twoDigits(highest)})`;
 }
 
 function twoDigits(value: number): string {

@@ -51,10 +51,30 @@ test("capacity follows from the busiest nodes, and is published without the othe
   const others = withFigures(text, reportWith({ restate: 777 }));
   const both = withFigures(others, reportWith({}, scaleOutBenches));
   assert.match(both, /^\| 3 nodes, durable .*\| 2\.0 × \(2\.0 to 2\.0\) +\| 50 MiB +\|$/m);
-  assert.match(both, /^\| 6 nodes .*\| 4\.0 × \(4\.0 to 4\.0\) +\|$/m);
+  assert.match(both, /^\| 6 nodes .*\| 4\.0 × \(4\.0 to 4\.0\) +\|/m);
   assert.match(both, /777\/s/);
   assert.doesNotMatch(both, /not measured|\bNaN\b/);
   assert.match(withFigures(both, reportWith({})), /\| 50 MiB +\|/);
+});
+
+test("a ratio is left out if its repetitions are far apart and show no winner", () => {
+  const cellFor = (...ratios: number[]) => {
+    const report = reportWith({});
+    const clusters = report.clusters.map((cluster) => ({
+      ...cluster,
+      rows: cluster.rows.map((row) => ({
+        ...row,
+        measurements: ratios.map((ratio) => ({
+          ...row.measurements[0]!,
+          callsPerS: row.subject === "latticework" ? ratio : 1,
+        })),
+      })),
+    }));
+    return /^\| Moleculer .*\| (.*?) +\|$/m.exec(withFigures(text, { ...report, clusters }))![1];
+  };
+  assert.equal(cellFor(0.39, 0.89, 4.3), "unclear");
+  assert.equal(cellFor(0.83, 1, 1.1), "1.0 × (0.83 to 1.1)");
+  assert.equal(cellFor(1.4, 2.1, 7.4), "2.1 × (1.4 to 7.4)");
 });
 
 test("a subject without figures is named, and keeps none from an earlier run", () => {
