@@ -71,6 +71,8 @@ export interface RoleChange {
   readonly serving: Serving;
   readonly term: Term | undefined;
   readonly primary: ProcessId;
+  /** The id of the cluster in which `term` counts (rule 20). */
+  readonly genesis: string;
 }
 
 /**

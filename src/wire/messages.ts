@@ -398,7 +398,12 @@ export interface TableMessage {
  */
 export interface PrimariesMessage {
   readonly type: "primaries";
-  readonly entries: readonly { readonly partition: PartitionId; readonly term: number }[];
+  readonly entries: readonly {
+    readonly partition: PartitionId;
+    readonly term: number;
+    /** The id of the cluster whose term this is. Nodes before version 14 do not send it. */
+    readonly genesis?: string;
+  }[];
 }
 
 /**

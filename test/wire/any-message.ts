@@ -362,7 +362,9 @@ const fields: Fields = {
     },
     { functions: listOf(plain(listing)) },
   ),
-  primaries: plain({ entries: listOf(plain({ partition: count, term: count })) }),
+  primaries: plain({
+    entries: listOf(record({ partition: count, term: count }, { genesis: text })),
+  }),
   watch: record<Omit<MessageOf<"watch">, "type">>(
     {
       id: count,

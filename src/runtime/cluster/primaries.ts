@@ -9,6 +9,8 @@ import type { Timers } from "../../platform/platform.ts";
 import type { PrimariesMessage } from "../../wire/messages.ts";
 import type { Routes } from "./routes.ts";
 
+type Entry = PrimariesMessage["entries"][number];
+
 /** The minimum interval between two announcements of the partitions that this node leads. */
 const gatherMs = 5;
 
@@ -24,8 +26,8 @@ export interface PrimariesOptions {
 
 export class Primaries {
   readonly #options: PrimariesOptions;
-  /** Term numbers of the partitions that this process leads. */
-  readonly #led = new Map<PartitionId, number>();
+  /** The partitions that this process leads, as it announces them. */
+  readonly #led = new Map<PartitionId, Entry>();
   readonly #untold = new Set<PartitionId>();
   #isTellingLater = false;
 
@@ -33,9 +35,9 @@ export class Primaries {
     this.#options = options;
   }
 
-  lead(partition: PartitionId, term: number): void {
-    this.#led.set(partition, term);
-    this.#learn(partition, this.#options.self, term);
+  lead(partition: PartitionId, term: number, genesis: string): void {
+    this.#led.set(partition, { partition, term, genesis });
+    this.heard(partition, this.#options.self, term, genesis);
     this.#untold.add(partition);
     if (this.#isTellingLater) return;
     this.#isTellingLater = true;
@@ -45,7 +47,7 @@ export class Primaries {
   }
 
   #tell(): void {
-    const entries = this.#entries(this.#untold);
+    const entries = Array.from(this.#untold, (partition) => this.#led.get(partition)!);
     this.#untold.clear();
     this.#isTellingLater = entries.length > 0;
     if (!this.#isTellingLater) return;
@@ -65,32 +67,20 @@ export class Primaries {
   }
 
   /** Records a report that `node` leads the partition in `term`. */
-  heard(partition: PartitionId, node: NodeId, term: number): void {
-    this.#learn(partition, node, term);
+  heard(partition: PartitionId, node: NodeId, term: number, genesis?: string): void {
+    this.#options.routes.learn(partition, node, term, genesis);
+    this.#options.changed(partition);
   }
 
   receive(from: NodeId, message: PrimariesMessage): void {
-    for (const { partition, term } of message.entries) this.#learn(partition, from, term);
+    for (const { partition, term, genesis } of message.entries)
+      this.heard(partition, from, term, genesis);
   }
 
   /**
    * Returns a message for a newly linked node that lists all partitions that this process leads.
    */
   all(): PrimariesMessage {
-    return { type: "primaries", entries: this.#entries(this.#led.keys()) };
-  }
-
-  #entries(partitions: Iterable<PartitionId>): { partition: PartitionId; term: number }[] {
-    const entries: { partition: PartitionId; term: number }[] = [];
-    for (const partition of partitions) {
-      const term = this.#led.get(partition);
-      if (term !== undefined) entries.push({ partition, term });
-    }
-    return entries;
-  }
-
-  #learn(partition: PartitionId, node: NodeId, term: number): void {
-    this.#options.routes.learn(partition, node, term);
-    this.#options.changed(partition);
+    return { type: "primaries", entries: [...this.#led.values()] };
   }
 }

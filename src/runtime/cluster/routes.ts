@@ -1,7 +1,7 @@
 /**
  * This node's routing table. It combines the placement (who should own a partition) with the
- * announced primaries (who leads it now). Both are only hints: a wrong one costs an extra hop.
- * Clients get the whole table first, and then only changes.
+ * announced primaries (who leads it now). For a call, a wrong entry costs an extra hop, but a search
+ * asks nobody else. Clients get the whole table first, and then only changes.
  */
 import { isLive, type Member } from "../../membership/member.ts";
 import type { BootId, NodeId, PartitionId } from "../../model/ids.ts";
@@ -17,14 +17,19 @@ export interface RouteMember {
 interface Lead {
   readonly node: NodeId;
   readonly term: number;
+  /** The id of the cluster in which the term counts, if the report names it. */
+  readonly genesis: string | undefined;
 }
 
 /**
- * Whether a reported primary supersedes the known one. Terms are ordered by number, then by
- * process.
+ * Whether a reported primary supersedes the known one. If two clusters have met, that of the older
+ * one does (rule 20 of `replication/README.md`). Terms are ordered by number, then by process.
  */
 function isNewer(news: Lead, known: Lead | undefined): boolean {
-  if (known?.term !== news.term) return known === undefined || news.term > known.term;
+  if (known === undefined) return true;
+  if (news.genesis && known.genesis && news.genesis !== known.genesis)
+    return news.genesis < known.genesis;
+  if (known.term !== news.term) return news.term > known.term;
   return `${news.node}#` > `${known.node}#`;
 }
 
@@ -103,11 +108,11 @@ export class Routes {
   }
 
   /** Records a partition's primary, unless an equal or newer term is already known. */
-  learn(partition: PartitionId, node: NodeId, term: number): void {
-    if (partition >= this.partitionCount || !isNewer({ node, term }, this.#leads[partition]))
-      return;
+  learn(partition: PartitionId, node: NodeId, term: number, genesis?: string): void {
+    const lead = { node, term, genesis };
+    if (partition >= this.partitionCount || !isNewer(lead, this.#leads[partition])) return;
     if (this.#leads[partition] === undefined) this.#ledCount += 1;
-    this.#leads[partition] = { node, term };
+    this.#leads[partition] = lead;
     this.#epoch += 1;
     this.#changed.add(partition);
     this.#whole = undefined;

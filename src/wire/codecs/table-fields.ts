@@ -19,6 +19,7 @@ import { errorCodes } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { keyBytesMax } from "./call-codec.ts";
 import { addressBytesMax, nodeIdBytesMax } from "./greeting-fields.ts";
+import { genesis } from "./replication-fields.ts";
 import type {
   CancelMessage,
   CatalogueEntry,
@@ -87,8 +88,14 @@ export const functionsFields: FieldsOf<Omit<FunctionsMessage, "type">> = {
   ),
 };
 
+const leadFields: FieldsOf<Lead> = {
+  partition: varint,
+  term: varint,
+  genesis: { absent: since(14, optional(genesis), undefined) },
+};
+
 export const primariesFields: FieldsOf<Omit<PrimariesMessage, "type">> = {
-  entries: list(struct<Lead>({ partition: varint, term: varint }), partitionsMax),
+  entries: list(struct(leadFields), partitionsMax),
 };
 
 export const cancelFields: FieldsOf<Omit<CancelMessage, "type">> = { id: varint };

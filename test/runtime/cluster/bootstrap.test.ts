@@ -133,6 +133,30 @@ void test("two clusters that were born apart become one, with what both hold", a
   await cluster.end();
 });
 
+for (const [older, younger] of ["az", "za"]) {
+  void test(`once ${older} has met the younger cluster of ${younger}, all nodes know every primary`, async () => {
+    const cluster = new VirtualCluster(5);
+    await cluster.form([older!]);
+    // Its partitions change hands, so their terms are above those of the older cluster.
+    await cluster.begin(younger!);
+    await cluster.start("y", { join: [cluster.address(younger!)] });
+    await cluster.sleep(20_000);
+    await cluster.start("m", { join: [older!, younger!].map((host) => cluster.address(host)) });
+    await cluster.until("whole", () => cluster.isWhole && cluster.isHome, 120_000);
+    await cluster.sleep(1_000);
+    for (const [primary, { node }] of cluster.nodes) {
+      for (const { partition } of node.status().primaries)
+        for (const host of cluster.nodes.keys())
+          assert.equal(cluster.node(host).parts.routes.primaryOf(partition), primary);
+    }
+    const client = await cluster.client("client", ["m"]);
+    await cluster.settled(client.get("ledger", "k").add(1));
+    const keys = client.keys("ledger")[Symbol.asyncIterator]();
+    assert.equal((await cluster.settled(keys.next())).value, "k");
+    await cluster.end();
+  });
+}
+
 async function beginAll(cluster: VirtualCluster, hosts: string[], all: string[], changes = {}) {
   const join = all.map((host) => cluster.address(host));
   const nodes = [];

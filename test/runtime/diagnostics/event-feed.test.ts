@@ -172,7 +172,14 @@ void test("a role is told when it begins and ends, however often it is confirmed
   const change = (number: number, serving: Serving): void => {
     const role = serving === "primary" ? "primary" : "follower";
     const term = { number, process: "a#1" };
-    const roleChange: RoleChange = { type: "role-changed", role, serving, term, primary: "a#1" };
+    const roleChange: RoleChange = {
+      type: "role-changed",
+      role,
+      serving,
+      term,
+      primary: "a#1",
+      genesis: "",
+    };
     news.roleChanged(7, roleChange);
   };
   for (const [number, serving] of [
