@@ -25,7 +25,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
     ["cli/full-key.", "processes/large-lines.", "proof/interfaces/export-import."],
   ],
   [["verify"], ["processes/many-deploys.", "processes/upgrade-older.", "model-checking/run."]],
-  [["verify"], ["processes/beside-postgres."]],
+  [["verify"], ["processes/beside-postgres.", "processes/upgrade-sends."]],
   [
     ["system", "verify"],
     // What only these proofs drive from outside: pages, commands, the package, foreign clients.

@@ -3,9 +3,8 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
-import type { Site } from "./upgrade-site.ts";
+import type { Site, SiteClient } from "./upgrade-site.ts";
 
-type SiteClient = Awaited<ReturnType<Site["connect"]>>;
 type Balances = ReadonlyMap<string, number>;
 
 const prefix = "searched ";

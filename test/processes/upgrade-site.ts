@@ -14,7 +14,9 @@ import path from "node:path";
 import type { TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
 import { transformSync } from "esbuild";
+import type { Functions as AnyFunctions } from "latticework";
 import type { Client, connect } from "latticework/client";
+import type { NodeStatus } from "latticework/node";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
@@ -30,6 +32,7 @@ import type { wallet } from "./functions/upgraded-wallet.ts";
 export const versions = ["prerelease", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "old", "new"] as const;
 type Version = (typeof versions)[number];
 type Functions = bank.Functions & { wallet: typeof wallet };
+export type SiteClient = Client<Functions>;
 type Packages = Readonly<Record<Version, string>>;
 
 export interface SiteOptions {
@@ -51,7 +54,7 @@ export class Site {
   readonly #packages: Packages;
   readonly #ports: readonly number[];
   readonly #launched: CliProcess[] = [];
-  readonly #clients: Client<Functions>[] = [];
+  readonly #clients: Pick<SiteClient, "close">[] = [];
   readonly #nodes = new Map<number, CliProcess>();
   /** The output of nodes that ended without being stopped. */
   readonly #ended: string[] = [];
@@ -154,12 +157,15 @@ export class Site {
   }
 
   /** Connects a version's client to the running nodes or to one of them, until the test ends. */
-  async connect(version: Version, only?: number): Promise<Client<Functions>> {
+  async connect<F extends AnyFunctions = Functions>(
+    version: Version,
+    only?: number,
+  ): Promise<Client<F>> {
     const entry = pathToFileURL(path.join(this.#packages[version], "dist/entry/client.js"));
     const library = (await import(entry.href)) as { connect: typeof connect };
     const direct = only === undefined;
     const nodes = (direct ? [...this.#nodes.keys()] : [only]).map((at) => this.#address(at));
-    const client = await library.connect<Functions>({ nodes, direct, timeoutMs: patienceMs });
+    const client = await library.connect<F>({ nodes, direct, timeoutMs: patienceMs });
     this.#clients.push(client);
     return client;
   }
@@ -199,6 +205,17 @@ export class Site {
     return this.until("the bucket has caught up", async () => {
       const elapsedMs = performance.now() - since;
       return (await this.whole(at)).bucket!.lagMs < elapsedMs;
+    });
+  }
+
+  /** Waits until no running node has a send left to deliver. */
+  sendsArrived(): Promise<void> {
+    return this.until("all sends have arrived", async () => {
+      for (const at of this.#nodes.keys()) {
+        const answer = await fetch(`${this.#address(at).replace("ws", "http")}/admin/status`);
+        if (((await answer.json()) as NodeStatus).outboxDepth > 0) return false;
+      }
+      return true;
     });
   }
 
