@@ -71,7 +71,7 @@ function forgetfulPlant(): Plant {
   const plant = Plant.create();
   plant.change(
     "src/runtime/turns/turn-runner.ts",
-    "const known = open.entity.dedupe.lookup(dedupeName(turn), metadata, request);",
+    "const known = findRecord(turn, open.entity, name);",
     'const known = { type: "new" };',
   );
   return plant;

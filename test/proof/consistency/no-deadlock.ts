@@ -86,10 +86,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
 /** Whoever comes waits, whoever it has to wait for. */
 function patientPlant(): Plant {
   const plant = Plant.create();
-  const file = "src/runtime/turns/entity-queue.ts";
-  plant.change(file, "    if (!turn.isNested) return false;\n", "    return false;\n");
-  const collects = "    let younger: Turn[] | undefined;\n";
-  plant.change(file, collects, `${collects}    if (true) return nobody;\n`);
+  plant.change("src/runtime/turns/circles.ts", "if (!mayDeadlock(queue)) return;", "return;");
   return plant;
 }
 

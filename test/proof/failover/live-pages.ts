@@ -40,14 +40,14 @@ async function run(shops: Shops) {
       const crash = await sellThroughCrash(shops, round);
       longest[kind].push(crash.longestMs);
       failed += crash.failed;
-      // A move of partitions runs all watches again, which could hide a missed write once.
-      stale += (await countStale(shops, pages)) || (await countStale(shops, pages));
-      ended += pages.filter(({ error }) => error !== undefined).length;
-      abort.abort();
+      const staleAfterCrash = await countStale(shops, pages);
       say(`${kind}: the longest call took ${crash.longestMs} ms`);
       await shops.cluster.restart(round);
       await shops.cluster.balanced();
-      await client.total("order");
+      await client.total("order", { timeoutMs: patienceMs });
+      stale += staleAfterCrash || (await countStaleAtRest(shops, pages));
+      ended += pages.filter(({ error }) => error !== undefined).length;
+      abort.abort();
     }
   }
   const figures: Figure[] = [
@@ -111,6 +111,19 @@ async function sellThroughCrash({ client, cluster, smoke }: Shops, victim: numbe
   }
   await Promise.all(calls);
   return result;
+}
+
+/** Watches run again soon after a partition has moved, which hides missed writes. So this takes two rounds without a move. */
+async function countStaleAtRest(shops: Shops, pages: readonly Page[]): Promise<number> {
+  const takeovers = async (): Promise<string> =>
+    (await shops.cluster.statuses()).map(({ counters }) => counters.takeovers).join();
+  for (let quietCount = 0; quietCount < 2;) {
+    const before = await takeovers();
+    const stale = await countStale(shops, pages);
+    if (stale > 0) return stale;
+    quietCount = before === (await takeovers()) ? quietCount + 1 : 0;
+  }
+  return 0;
 }
 
 async function countStale({ client }: Shops, pages: readonly Page[]): Promise<number> {

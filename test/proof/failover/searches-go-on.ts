@@ -17,6 +17,8 @@ type Shop = Stage<Functions>;
 const { searchesGoOn: target } = targets;
 const folder = "test/proof/failover/searches-go-on";
 const ordersOfCustomer = 10;
+/** For the totals that only wait until the indexes answer. */
+const patiently = { timeoutMs: patienceMs };
 
 async function run(shop: Shop) {
   const { client, smoke, say } = shop;
@@ -26,7 +28,7 @@ async function run(shop: Shop) {
     const title = [1, 2, 3, 4, 5].map((at) => `w${(n * at * 7_919) % 5_000}`).join(" ");
     return client.get("order", `o${n}`).place({ customer, title });
   });
-  await client.total("order");
+  await client.total("order", patiently);
   await untilHealthy(shop);
   const load = startLoad(shop, orders);
   const figures: Figure[] = [];
@@ -55,7 +57,7 @@ function eventsOf(shop: Shop): Record<string, () => Promise<void>> {
     "a rollback": () => operate("rollback"),
     async "a crash"() {
       await cluster.nodes[2]!.kill();
-      await shop.client.total("order");
+      await shop.client.total("order", patiently);
       await cluster.restart(2);
     },
     async "each node leaves and joins"() {
