@@ -1,7 +1,7 @@
 /** What each copy holds about one leader's calls and sends, so that another node could take over. */
 import type { Call } from "./keys.ts";
 
-export const nodeCount = 3;
+const nodeCount = 3;
 /** Nodes are known by their index, and the client by the next one. */
 export const client = nodeCount;
 
