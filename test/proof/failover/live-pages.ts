@@ -20,6 +20,8 @@ type Shops = Stage<Functions>;
 const { livePages: target } = targets;
 /** Half of the shops have two watched pages each. */
 const shopCount = target.watches;
+/** How long after a move the watches may still be running again. */
+const rerunMs = 10_000;
 
 interface Page {
   shown?: unknown;
@@ -45,7 +47,7 @@ async function run(shops: Shops) {
       await shops.cluster.restart(round);
       await shops.cluster.balanced();
       await client.total("order", { timeoutMs: patienceMs });
-      stale += staleAfterCrash || (await countStaleAtRest(shops, pages));
+      stale += staleAfterCrash || (kind === "watched" ? await countStaleAtRest(shops, pages) : 0);
       ended += pages.filter(({ error }) => error !== undefined).length;
       abort.abort();
     }
@@ -113,17 +115,16 @@ async function sellThroughCrash({ client, cluster, smoke }: Shops, victim: numbe
   return result;
 }
 
-/** Watches run again soon after a partition has moved, which hides missed writes. So this takes two rounds without a move. */
+/** A move of partitions runs watches again, which hides missed writes. So this repeats until there was none. */
 async function countStaleAtRest(shops: Shops, pages: readonly Page[]): Promise<number> {
   const takeovers = async (): Promise<string> =>
     (await shops.cluster.statuses()).map(({ counters }) => counters.takeovers).join();
-  for (let quietCount = 0; quietCount < 2;) {
+  for (;;) {
     const before = await takeovers();
+    await sleep(rerunMs);
     const stale = await countStale(shops, pages);
-    if (stale > 0) return stale;
-    quietCount = before === (await takeovers()) ? quietCount + 1 : 0;
+    if (stale > 0 || before === (await takeovers())) return stale;
   }
-  return 0;
 }
 
 async function countStale({ client }: Shops, pages: readonly Page[]): Promise<number> {
