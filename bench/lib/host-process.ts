@@ -141,9 +141,5 @@ function serverFlagsOf(name: SubjectName): readonly string[] {
   // While a node waits for its turn, V8 would shrink its heap and drop compiled code. A web
   // application then needs several repetitions to warm up again.
   if (isScaleOut(name)) return ["--no-memory-reducer"];
-  return /^(?:flights-on-(?:one|three)|flights-one-partition|flights-floor|(?:tree|baseline)-flights)/.test(
-    name,
-  )
-    ? youngGenerationFlags()
-    : [];
+  return name.includes("flights") && name !== "flights-on-redis" ? youngGenerationFlags() : [];
 }

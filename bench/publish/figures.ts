@@ -269,7 +269,7 @@ function scaleOutTable(rows: Rows, operation: Operation): string {
       const cells = [describeLayout(layout), timeOf(cluster), isAlone ? "" : timeOf(unlinked)];
       if (!isMix) return cells;
       const { value, spread = [] } = judge(capacity(layout, operation, "cluster"), rows, Infinity);
-      const gain = value === undefined ? "" : withRange(value, spread);
+      const gain = value === undefined ? missing : withRange(value, spread);
       return [...cells, isAlone ? "1 ×" : gain, cluster ? memory(cluster) : ""];
     }),
   });
