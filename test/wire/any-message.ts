@@ -363,7 +363,7 @@ const fields: Fields = {
     { functions: listOf(plain(listing)) },
   ),
   primaries: plain({
-    entries: listOf(record({ partition: count, term: count }, { genesis: text })),
+    entries: listOf(record({ partition: count, term: count }, { genesis: name })),
   }),
   watch: record<Omit<MessageOf<"watch">, "type">>(
     {

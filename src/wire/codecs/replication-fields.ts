@@ -46,7 +46,7 @@ const genesisBytesMax = 512;
 const itemsMax = 1_048_576;
 
 const entity = text(entityBytesMax);
-export const genesis = text(genesisBytesMax);
+const genesis = text(genesisBytesMax);
 const processes = list(name, processesMax);
 
 /** The codec of a term. It is written by hand for speed, as every commit carries one. */

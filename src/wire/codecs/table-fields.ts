@@ -19,7 +19,6 @@ import { errorCodes } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { keyBytesMax } from "./call-codec.ts";
 import { addressBytesMax, nodeIdBytesMax } from "./greeting-fields.ts";
-import { genesis } from "./replication-fields.ts";
 import type {
   CancelMessage,
   CatalogueEntry,
@@ -91,7 +90,7 @@ export const functionsFields: FieldsOf<Omit<FunctionsMessage, "type">> = {
 const leadFields: FieldsOf<Lead> = {
   partition: varint,
   term: varint,
-  genesis: { absent: since(14, optional(genesis), undefined) },
+  genesis: { absent: since(14, optional(name), undefined) },
 };
 
 export const primariesFields: FieldsOf<Omit<PrimariesMessage, "type">> = {
