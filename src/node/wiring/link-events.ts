@@ -6,6 +6,7 @@ import { RefusalLog } from "../../runtime/links/refusal-log.ts";
 import { unansweredRedialMs } from "../../runtime/partitions/peer-book.ts";
 import { tooOldAdvice } from "../../wire/agreement.ts";
 import type { NodeParts } from "../node-parts.ts";
+import { askForLeads } from "./ask-for-leads.ts";
 import { receive } from "./node-messages.ts";
 
 /** The refusal codes which mean that two nodes cannot form a cluster. */
@@ -33,6 +34,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.hooks.tellNode({ type: "linked", node: peer.id });
       parts.partitions.linkUp(processId(peer.id, peer.boot));
       parts.calls.linksChanged();
+      if (isNew) askForLeads(parts);
     },
     linkDown: (peer) => {
       const process = processId(peer.id, peer.boot);

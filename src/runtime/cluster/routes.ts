@@ -21,18 +21,6 @@ interface Lead {
   readonly genesis: string | undefined;
 }
 
-/**
- * Whether a reported primary supersedes the known one. If two clusters have met, that of the older
- * one does (rule 20 of `replication/README.md`). Terms are ordered by number, then by process.
- */
-function isNewer(news: Lead, known: Lead | undefined): boolean {
-  if (known === undefined) return true;
-  if (news.genesis && known.genesis && news.genesis !== known.genesis)
-    return news.genesis < known.genesis;
-  if (known.term !== news.term) return news.term > known.term;
-  return `${news.node}#` > `${known.node}#`;
-}
-
 function liveBoot(member: Member | undefined): BootId | undefined {
   return member !== undefined && isLive(member) ? member.boot : undefined;
 }
@@ -52,13 +40,14 @@ export class Routes {
   #version = 0;
   #ledCount = 0;
   #epoch = 0;
+  #hasSeenTwoClusters = false;
   /** The full routing table, cached until it changes. */
   #whole: TableMessage | undefined;
 
   constructor(options: {
     readonly partitionCount: number;
     readonly catalogue: readonly CatalogueEntry[];
-    /** Returns all members that a client may have to dial. */
+    /** Returns the live members, which a client may have to dial. */
     members(): readonly RouteMember[];
   }) {
     this.partitionCount = options.partitionCount;
@@ -110,12 +99,32 @@ export class Routes {
   /** Records a partition's primary, unless an equal or newer term is already known. */
   learn(partition: PartitionId, node: NodeId, term: number, genesis?: string): void {
     const lead = { node, term, genesis };
-    if (partition >= this.partitionCount || !isNewer(lead, this.#leads[partition])) return;
+    if (partition >= this.partitionCount || !this.#supersedes(lead, this.#leads[partition])) return;
     if (this.#leads[partition] === undefined) this.#ledCount += 1;
     this.#leads[partition] = lead;
     this.#epoch += 1;
     this.#changed.add(partition);
     this.#whole = undefined;
+  }
+
+  /**
+   * Whether a reported primary supersedes the known one. Terms are ordered by number, then by process.
+   * If two clusters have met, the older one's primary wins (rule 20 of `replication/README.md`), as
+   * long as it lives.
+   */
+  #supersedes(news: Lead, known: Lead | undefined): boolean {
+    if (known === undefined) return true;
+    if (news.genesis && known.genesis && news.genesis !== known.genesis) {
+      this.#hasSeenTwoClusters = true;
+      return news.genesis < known.genesis || !this.#members().some(({ id }) => id === known.node);
+    }
+    if (known.term !== news.term) return news.term > known.term;
+    return `${news.node}#` > `${known.node}#`;
+  }
+
+  /** Whether primaries of two clusters have ever been reported for the same partition. */
+  get hasSeenTwoClusters(): boolean {
+    return this.#hasSeenTwoClusters;
   }
 
   /**

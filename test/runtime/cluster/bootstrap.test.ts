@@ -144,17 +144,47 @@ for (const [older, younger] of ["az", "za"]) {
     await cluster.start("m", { join: [older!, younger!].map((host) => cluster.address(host)) });
     await cluster.until("whole", () => cluster.isWhole && cluster.isHome, 120_000);
     await cluster.sleep(1_000);
-    for (const [primary, { node }] of cluster.nodes) {
-      for (const { partition } of node.status().primaries)
-        for (const host of cluster.nodes.keys())
-          assert.equal(cluster.node(host).parts.routes.primaryOf(partition), primary);
-    }
+    assertPrimariesKnown(cluster);
     const client = await cluster.client("client", ["m"]);
     await cluster.settled(client.get("ledger", "k").add(1));
     const keys = client.keys("ledger")[Symbol.asyncIterator]();
     assert.equal((await cluster.settled(keys.next())).value, "k");
     await cluster.end();
   });
+}
+
+for (const fate of ["dies", "restarts empty"]) {
+  void test(`if the older cluster ${fate} as the two meet, all nodes know the primaries that remain`, async () => {
+    const cluster = new VirtualCluster(5);
+    const join = [cluster.address("x")];
+    await cluster.form(["a"]);
+    await cluster.begin("x");
+    for (const host of "yz") await cluster.start(host, { join });
+    await cluster.sleep(20_000);
+    await cluster.begin("m", { join: [cluster.address("a"), ...join] });
+    const routesToA = (host: string): boolean => {
+      const { routes } = cluster.node(host).parts;
+      return Array.from({ length: routes.partitionCount }).some(
+        (_, p) => routes.primaryOf(p) === "a",
+      );
+    };
+    await cluster.until("a has announced itself", () => ["x", "y", "z"].some(routesToA));
+    for (const host of "am") cluster.crash(host);
+    if (fate !== "dies") await cluster.begin("a", { join });
+    await cluster.sleep(20_000);
+    assertPrimariesKnown(cluster);
+    await cluster.end();
+  });
+}
+
+function assertPrimariesKnown(cluster: VirtualCluster): void {
+  const led = [...cluster.nodes].flatMap(([primary, { node }]) =>
+    node.status().primaries.map(({ partition }) => ({ primary, partition })),
+  );
+  assert.notEqual(led.length, 0);
+  for (const host of cluster.nodes.keys())
+    for (const { primary, partition } of led)
+      assert.equal(cluster.node(host).parts.routes.primaryOf(partition), primary);
 }
 
 async function beginAll(cluster: VirtualCluster, hosts: string[], all: string[], changes = {}) {
