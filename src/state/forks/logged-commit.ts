@@ -11,6 +11,7 @@ import {
 } from "../crdt/field-tag.ts";
 import type { CallName } from "../envelope/call-record.ts";
 import { isStamping } from "../envelope/code-version.ts";
+import { freedOperation } from "../housekeeping.ts";
 import type { Operation } from "../operation.ts";
 import { loadedYjs } from "../yjs.ts";
 
@@ -25,8 +26,7 @@ export interface LoggedCommit {
   readonly isIdempotent: boolean;
   /**
    * Whether a rebase can keep or drop the commit. It cannot if the commit replaces a document, takes
-   * a step of a transaction, or
-   * claims a unique value, which another key may have taken once the commit was left out.
+   * a step of a transaction, or claims or frees a unique value, which other keys must agree on.
    */
   readonly isRebasable: boolean;
 }
@@ -42,14 +42,18 @@ export function describe(commit: CommitLike): LoggedCommit {
     request: record?.call.outcome.type === "ok" ? record.call.digest : undefined,
     isEmpty: operations.every((operation) => operation === record || isIncidental(operation)),
     isIdempotent: record === undefined && isOfEditor(operations),
-    isRebasable: !operations.some((operation) =>
-      majorityFields.some((field) => isOn(field, operation)),
-    ),
+    isRebasable: !operations.some(needsMajority),
   };
 }
 
 export function callKey({ caller, number, path }: CallName): string {
   return `${number} ${path} ${caller}`;
+}
+
+function needsMajority(operation: Operation): boolean {
+  // A delete frees the key's values without naming their field, so only this send reveals it.
+  if (operation.type === "send") return operation.operation === freedOperation;
+  return majorityFields.some((field) => isOn(field, operation));
 }
 
 /** Whether the operations apply an editor's update, or do nothing but delete from the document. */

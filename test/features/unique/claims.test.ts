@@ -138,6 +138,17 @@ test("a deposed primary's late commit of a value does not come back with its for
   await assert.rejects(get("ann").take("x"), taken);
 });
 
+test("a delete that a primary began before it noticed the split is not answered while the value is held", async () => {
+  const { cluster, get, holder, split, lone, other } = await openSite();
+  await get("ann").take("x");
+  split();
+  assert.notEqual(await outcomeOf(lone.get("user", "ann").erase()), "ok");
+  await assert.rejects(other.get("user", "bob").take("x"), taken);
+  cluster.heal();
+  await cluster.settled();
+  assert.deepEqual([await holder("x"), await get("ann").email()], ["ann", "x"]);
+});
+
 test("a renewal without a majority does not revive a key whose value was taken", async () => {
   const { cluster, get, split, lone, other } = await openSite();
   await get("ann").take("x");
