@@ -34,6 +34,7 @@ const needs: readonly Need[] = [
   ],
   [(s) => s.flowBurstCount > 0, /batch/],
   [(s) => s.motionCallCount > 0, /events|^relays-|^leases-|^searches-skip/],
+  [(s) => (s.buggify.eventWindow ?? 1) < 1, /^awaited-events/],
   [(s) => s.leaseCallCount > 0, /^expir/],
   [(s) => s.sessionCallCount > 0, /^sessions-|^token-|^linearizable-/],
   [(s) => s.newestCallCount > 0, /^oldest-read/],

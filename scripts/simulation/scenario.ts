@@ -526,8 +526,9 @@ function drawUpgrade(random: Random): number | undefined {
   return random() < 0.8 ? undefined : random() * 40_000;
 }
 
+/** Only the fraction lets a few keys fill their function's window, so that its cursor falls behind. */
 function drawEventWindow(random: Random): number | undefined {
-  return random() < 0.3 ? undefined : 1 + randomBelow(random, 4);
+  return random() < 0.3 ? undefined : [1, 2, 3, 1 / 8][randomBelow(random, 4)];
 }
 
 function drawCrossingAsks(random: Random): number {

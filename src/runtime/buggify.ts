@@ -82,7 +82,7 @@ export interface Buggify {
   readonly settledMin?: number | undefined;
   /** How many commits that remove delivered calls a node makes at once, before further ones wait. */
   readonly promptConfirmations?: number | undefined;
-  /** The most event deliveries in an outbox for one key. */
+  /** The most event deliveries in an outbox for one key. Its function may have 16 times as many. */
   readonly eventWindow?: number | undefined;
   /**
    * Fault injection: returns true to drop a batch of replication messages although the link is up.

@@ -47,7 +47,7 @@ export class Window {
 
   /** The window for the calls by which a restored key renews its subscriptions. */
   static toSources({ outbox }: Entity, { buggify }: EventServices): Window {
-    const count = buggify.eventWindow ?? sourcesWindow;
+    const count = Math.ceil(buggify.eventWindow ?? sourcesWindow);
     return new Window(outbox, followOperation, { count, bytes: outboxBytesMax / 4 });
   }
 
