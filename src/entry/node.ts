@@ -145,9 +145,9 @@ export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDispo
    */
   forget(id: string): void;
   /**
-   * Lists the calls that were sent with `ctx.send` and permanently refused. Only senders whose
-   * primary is this node are included, so ask every node for a complete list. Each sender keeps its
-   * newest 128 refused calls.
+   * Lists the sends, events and timers' calls that have failed and were kept, grouped by sender and
+   * in the order of sending. Only senders whose primary is this node are included, so ask every node
+   * for a complete list.
    * @throws LatticeError `invalid_argument` for an invalid filter
    */
   failedSends(filter?: FailedSendFilter): readonly FailedSend[];

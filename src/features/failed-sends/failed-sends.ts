@@ -8,6 +8,7 @@ import { hybridTimeToMs } from "../../model/time.ts";
 import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import type { FailedSend as KeptSend } from "../../state/envelope/failed-sends.ts";
 import { eachFailed } from "../../state/envelope/outbox.ts";
+import { bySendingOrder } from "../../state/envelope/send.ts";
 import type { FailedSend, FailedSendFilter } from "./failed-send.ts";
 import type { FailedSendIndex } from "./failed-send-index.ts";
 
@@ -19,7 +20,7 @@ const text = {
 const rules = { function: text, key: text, limit: { ...integer(1), default: 1_000 } };
 
 /**
- * Lists the refused sends of the entities that this node leads, grouped by sender, oldest first.
+ * Lists the failed sends of the entities that this node leads, grouped by sender, in the order of sending.
  * @throws LatticeError `invalid_argument` for an invalid filter
  */
 export function failedSendsOf(
@@ -30,7 +31,7 @@ export function failedSendsOf(
   const found: FailedSend[] = [];
   for (const sender of index?.senders() ?? []) {
     if (!isWanted(sender.name, filter)) continue;
-    for (const send of eachFailed(sender)) {
+    for (const send of eachFailed(sender, bySendingOrder)) {
       if (found.length === limit) return found;
       found.push(listed(sender.name, send));
     }

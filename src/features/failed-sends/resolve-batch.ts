@@ -8,7 +8,7 @@ import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { FailedSend } from "../../state/envelope/failed-sends.ts";
 import { eachFailed, outboxBytesMax, sendBytes, sendsMax } from "../../state/envelope/outbox.ts";
-import { compareSends, type SendRequest, type TimedSend } from "../../state/envelope/send.ts";
+import { bySendingOrder, type SendRequest } from "../../state/envelope/send.ts";
 import { matchesSend, type SendFilter } from "./send-filter.ts";
 
 export const resolveBatchOperation = "(resolve-failed)";
@@ -87,9 +87,4 @@ function acknowledgeLosses(draft: Draft): void {
 function originOf({ operation, wasParked }: SendRequest): string {
   if (wasParked) return "redelivery";
   return isInternalName(operation) ? "runtime" : "handler";
-}
-
-/** A refusal does not record when it was sent, but the numbers of one writer give the order. */
-function bySendingOrder(a: TimedSend, b: TimedSend): number {
-  return a.writer === b.writer ? a.number - b.number : compareSends(a, b);
 }

@@ -47,3 +47,8 @@ export function isSameSend(a: SendId, b: SendId): boolean {
 export function compareSends(a: TimedSend, b: TimedSend): number {
   return a.hybridTime - b.hybridTime || a.writer - b.writer || a.number - b.number;
 }
+
+/** Orders failed sends. A refusal does not record when it was sent, but the numbers of one writer give the order. */
+export function bySendingOrder(a: TimedSend, b: TimedSend): number {
+  return a.writer === b.writer ? a.number - b.number : compareSends(a, b);
+}

@@ -214,3 +214,32 @@ test("clients can do none of it", async () => {
   assert.equal(cluster.node("a").failedSends({}).length, 1);
   await cluster.end();
 });
+
+test("errors and refusals are listed in the order in which they were sent", async () => {
+  const target = defineFunction({
+    state: { hits: crdt.counter() },
+    handlers: {
+      hit(ctx, number: number) {
+        assert.equal(number % 2, 0, "a bug");
+        ctx.fail("not_found", "on purpose");
+      },
+    },
+  });
+  const numbers = [0, 1, 2, 3, 4, 5];
+  const sender = defineFunction({
+    state: { runs: crdt.counter() },
+    handlers: {
+      run(ctx) {
+        for (const number of numbers) ctx.send(target, "t").hit(number);
+      },
+    },
+  });
+  await using cluster = await createTestCluster({ functions: { sender, target } });
+  await cluster.client.get("sender", "s").run();
+  await cluster.advance(3_000);
+  const failed = cluster.nodes.flatMap((node) => node.failedSends());
+  assert.deepEqual(
+    failed.map(({ input }) => input),
+    numbers,
+  );
+});
