@@ -234,9 +234,10 @@ export class SimulatedCluster {
         });
       },
       (error: unknown) => {
-        // Its disk or its bucket failed while it started.
-        const mayFail = (disk ?? options.bucket ?? options.from) !== undefined;
-        if (!(error instanceof LatticeError) || !mayFail) throw error;
+        // Its disk or its bucket failed while it started, or it refused its functions.
+        const hasStorage = (disk ?? options.bucket ?? options.from) !== undefined;
+        if (!(error instanceof LatticeError)) throw error;
+        if (!hasStorage && error.code !== "invalid_argument") throw error;
         life.state = "fatal";
         life.problem = error;
       },

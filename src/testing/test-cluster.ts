@@ -272,7 +272,7 @@ const rules = {
 
 /**
  * Starts a simulated cluster in this process, and waits until it is idle.
- * @throws LatticeError `invalid_argument` for an invalid option
+ * @throws LatticeError `invalid_argument` for an invalid option, or functions that a node would refuse
  * @example
  * ```ts
  * import { crdt, defineFunction } from "latticework";
@@ -319,7 +319,9 @@ export async function createTestCluster<F extends Functions>(
       join: ids.slice(0, 1).filter((first) => first !== id),
       hasDisk: needsDisk(),
     });
-  await untilRest(cluster, startLimitMs);
+  await untilRest(cluster, startLimitMs).catch((error: unknown) => {
+    throw cluster.life(ids[0]!).problem ?? error;
+  });
   const client = await cluster.time.settled(cluster.connect<F>(ids, auth && { auth: testToken }));
   const running = new RunningCluster<F>(cluster, client, tasks, needsDisk);
   return asyncDisposable(running, () => running.close());

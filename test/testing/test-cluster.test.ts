@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction } from "../../src/entry/main.ts";
+import { crdt, defineFunction, event, on } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { WrittenModules } from "../support/written-modules.ts";
 
@@ -170,4 +170,16 @@ test("nodes that restart together form one cluster", async () => {
   await Promise.all(ids.map((id) => cluster.restart(id)));
   await cluster.node(ids[0]!).get("shop", "main").sell({ sku: "tea", quantity: 2 });
   for (const id of ids) assert.equal(await cluster.node(id).get("shop", "main").sold("tea"), 2);
+});
+
+test("functions that a node refuses to start with are refused with the node's reason", async () => {
+  const state = { count: crdt.counter() };
+  const source = defineFunction({ state, events: { rang: event() } });
+  const follows = [on(source.events.rang, () => "all", "hear")];
+  const listener = defineFunction({ state, follows, handlers: { hear: () => undefined } });
+  const refusal = { code: "invalid_argument", message: /listener follows the event rang/ };
+  await assert.rejects(createTestCluster({ functions: { listener } }), refusal);
+  await using cluster = await createTestCluster({ functions: { source, listener } });
+  cluster.crash("node-2");
+  await assert.rejects(cluster.restart("node-2", { functions: { listener } }), refusal);
 });
