@@ -3,6 +3,7 @@
  * target's handlers. The methods return nothing, because each call is stored in the sending
  * handler's commit and delivered afterwards.
  */
+import { LatticeError } from "../../model/error.ts";
 import type { AnyFunction, FunctionDefinition } from "../function-definition.ts";
 import { operationNotFound } from "./handle.ts";
 import { lazyObjects } from "./lazy-objects.ts";
@@ -44,6 +45,10 @@ const makeSender = lazyObjects<SenderSource>({
       };
     }
     return () => {
+      if (Object.hasOwn(definition.queries, operation)) {
+        const problem = `${operation} is a query of ${functionName}, and only handlers take sends: use ctx.get`;
+        throw new LatticeError("not_found", problem, { function: functionName });
+      }
       const handlers = Object.keys(definition.handlers);
       throw operationNotFound(functionName, operation, { handlers, queries: [] });
     };

@@ -101,7 +101,10 @@ function follow(turn: Turn, services: EventServices, source: EntityName): Promis
   const { functionName, key } = splitEntityName(source);
   const subscriptions = followersOf(registry, functionName).get(address.functionName) ?? [];
   if (subscriptions.every(({ recipients }) => recipients !== undefined)) {
-    const advice = `add on(${functionName}.events.…, "handler") to \`follows\``;
+    const advice =
+      functionName === address.functionName
+        ? "a function cannot follow itself, so split it in two"
+        : `add on(${functionName}.events.…, "handler") to \`follows\``;
     throw new DataError("invalid_argument", "ctx.follow", `no handler would hear it: ${advice}`);
   }
   const { isFork, followed } = turn.draft!;

@@ -283,6 +283,6 @@ export function checkOutboxRoom(
     throw new DataError("too_large", "ctx.send", problem);
   }
   const limit = isTooMany ? `${room.count} calls` : `${room.bytes} bytes`;
-  const message = `the outbox is full: it would exceed its limit of ${limit}; send less per turn, or wait until its targets can be reached`;
+  const message = `the outbox is full: it would exceed its limit of ${limit}; send less per turn, call this key less often, or wait until its targets can be reached`;
   return new LatticeError("overloaded", message, { retryAfterMs: 1_000 });
 }

@@ -377,3 +377,19 @@ describe("ctx.follow", () => {
     },
   );
 });
+
+it("following one's own function, or sending to a query, is refused with the way out", async () => {
+  const user = defineFunction({
+    state: { posts: crdt.counter() },
+    events: { posted: event() },
+    handlers: {
+      follow: (ctx): Promise<void> => ctx.follow(user, "other"),
+      count: (ctx): void => (ctx.send(user, "other") as unknown as { posts(): void }).posts(),
+    },
+    queries: { posts: (ctx) => ctx.state.posts.value },
+  });
+  await using cluster = await createTestCluster({ functions: { user }, nodes: 1 });
+  const ann = cluster.client.get("user", "ann");
+  await assert.rejects(ann.follow(), /cannot follow itself, so split it in two/);
+  await assert.rejects(ann.count(), /posts is a query of user.*use ctx\.get/);
+});
