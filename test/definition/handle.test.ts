@@ -170,10 +170,17 @@ test("a sender has handlers only", () => {
   });
   sender.add(1);
   assert.deepEqual(sent, [["add", 1]]);
-  const loose = sender as unknown as { total(): void };
+  const loose = sender as unknown as { total(): void; remove(): void };
   refuses(
     () => {
       loose.total();
+    },
+    "not_found",
+    /total is a query of cart.*use ctx\.get/,
+  );
+  refuses(
+    () => {
+      loose.remove();
     },
     "not_found",
     /it has add, clear/,
