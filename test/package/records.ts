@@ -84,6 +84,14 @@ export const records: readonly ReleaseRecord[] = [
     testFileCount: 5,
     shopTestCount: 6,
   },
+  {
+    version: "0.7.0",
+    commit: releases["0.7.0"],
+    pages: "across-keys better-auth from-sql tables",
+    examples: "tickets",
+    testFileCount: 5,
+    shopTestCount: 6,
+  },
 ];
 
 /** The folder with the files of a record that its commit does not have. */

@@ -16,9 +16,10 @@ export const releases = {
   "0.4.0": "1f23734",
   "0.5.0": "a583df6",
   "0.6.0": "738a4dfa",
+  "0.7.0": "a6c5568e",
 } as const;
 /** The commit of the release whose nodes form one cluster with today's. */
-export const lastRelease = releases["0.6.0"];
+export const lastRelease = releases["0.7.0"];
 
 const compiler = path.join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
 

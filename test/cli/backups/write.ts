@@ -1,6 +1,6 @@
 /**
  * Writes a sample backup, with an export of the same keys:
- * `node --import tsx test/cli/backups/write.ts 0.7.0`. A sample that a release wrote is never
+ * `node --import tsx test/cli/backups/write.ts 0.8.0`. A sample that a release wrote is never
  * written again.
  */
 import assert from "node:assert/strict";
@@ -26,9 +26,10 @@ const releasedFormats = [
   "0.5.0",
   "0.6.0",
   "0.6.0-one-partition",
+  "0.7.0",
 ];
 
-const [format = "0.7.0"] = process.argv.slice(2);
+const [format = "0.8.0"] = process.argv.slice(2);
 if (releasedFormats.includes(format)) {
   throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
 }

@@ -24,6 +24,7 @@ const samples = [
   "../backups/0.5.0/exported.ndjson",
   "../backups/0.6.0/exported.ndjson",
   "../backups/0.6.0-one-partition/exported.ndjson",
+  "../backups/0.7.0/exported.ndjson",
   "0.2.0.ndjson",
   "versions.ndjson",
 ];
@@ -59,7 +60,7 @@ for (const sample of ["tables", "0.3.0"]) {
   });
 }
 
-for (const sample of ["0.4.0", "before-0.5.0", "0.5.0", "0.6.0", "0.6.0-one-partition"]) {
+for (const sample of ["0.4.0", "before-0.5.0", "0.5.0", "0.6.0", "0.6.0-one-partition", "0.7.0"]) {
   test(`the backup ${sample} is restored with its table, unique values and versions`, async () => {
     await using node = await startNode({
       functions: versioned,

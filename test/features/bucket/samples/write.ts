@@ -29,6 +29,7 @@ const releasedFormats = [
   "0.5.0",
   "0.6.0",
   "0.6.0-one-partition",
+  "0.7.0",
 ];
 
 const [format = "format-4"] = process.argv.slice(2);
