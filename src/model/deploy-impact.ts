@@ -40,9 +40,7 @@ export type FindingType =
   | "migrate-failed"
   | "index-failed"
   /** A stored value has another type than the new initial value, even after `migrate`. */
-  | "mistyped"
-  /** The keys' primary is too old to compare types. */
-  | "uncompared";
+  | "mistyped";
 
 export interface KeyExample {
   readonly key: string;
@@ -56,7 +54,7 @@ export interface KeyExample {
 export interface Surveyed {
   readonly impact?: readonly Impact[];
   /**
-   * The findings `mistyped` and `uncompared`. They never fail a check, and are kept out of `impact`
+   * The findings of the type `mistyped`. They never fail a check, and are kept out of `impact`
    * because older commands cannot print them. Absent if there is nothing to say.
    */
   readonly types?: readonly Impact[];

@@ -593,7 +593,6 @@ export class NodeParts {
       calls: this.caller,
       moves: this.running,
       background: this.background,
-      isUpgraded: () => this.format.allSpeak(14),
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {

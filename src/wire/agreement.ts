@@ -12,11 +12,11 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
 export const protocolMin = 7;
 export const protocolMax = 14;
 /** The oldest protocol version allowed between nodes. Older versions are supported only for clients. */
-export const nodeProtocolMin = 13;
+export const nodeProtocolMin = 14;
 
 /** The advice for operators whose nodes speak only versions before `nodeProtocolMin`. */
 export const tooOldAdvice =
-  "nodes older than version 0.6.0 must be upgraded to 0.6.0 first, one at a time and release by " +
+  "nodes older than version 0.7.0 must be upgraded to 0.7.0 first, one at a time and release by " +
   "release; or stop them all, and start the new version on their data folders or restore a " +
   "backup into it";
 

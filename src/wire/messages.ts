@@ -401,7 +401,7 @@ export interface PrimariesMessage {
   readonly entries: readonly {
     readonly partition: PartitionId;
     readonly term: number;
-    /** The id of the cluster whose term this is. Nodes before version 14 do not send it. */
+    /** The id of the cluster whose term this is. */
     readonly genesis?: string;
   }[];
 }

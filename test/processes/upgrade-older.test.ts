@@ -1,6 +1,6 @@
 /** Processes of this version meet the nodes and the data of the releases before the last. */
 import assert from "node:assert/strict";
-import { describe, test, type TestContext } from "node:test";
+import { describe, test } from "node:test";
 import { newestFormat } from "../../src/model/version.ts";
 import { nextOf } from "../support/next-of.ts";
 import { requires } from "../support/requires.ts";
@@ -14,21 +14,19 @@ import {
 } from "./upgrade-checks.ts";
 import { Site } from "./upgrade-site.ts";
 
-const wayOut = /must be upgraded to 0\.6\.0 first.*on their data folders/;
+const wayOut = /must be upgraded to 0\.7\.0 first.*on their data folders/;
 const finishing = /finished the upgrade to cluster format 12/;
 
 describe("with earlier releases", { ...requires("history"), concurrency: 4 }, () => {
-  test("a new node finishes a loaded cluster with tables and a bucket that came from 0.4.0, which can go back to the last release", async (t) => {
+  test("a loaded cluster with tables and a bucket comes from 0.4.0, and can go back to the last release", async (t) => {
     const site = await Site.open(t, { hasDisks: true, hasBucket: true, partitionCount });
     await site.add("0.4.0", 0, 1, 2);
     await site.deploy("0.4.0", 0, "first");
     const end = await load(t, site, { hasTables: true });
+    await site.replace("0.6.0", 0, 1, 2);
     await site.replace("old", 0, 1, 2);
-    assert.equal((await site.whole(1)).format, 11);
 
     await site.replace("new", 0);
-    await site.logged(0, finishing);
-    for (const at of [1, 2]) assert.equal((await site.whole(at)).format, 12);
     await site.deploy("new", 0, "second");
     await site.replace("new", 1);
     await site.replace("old", 0, 1);
@@ -39,7 +37,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     const check = await end();
     await check();
 
-    // All three versions have written parts of the bucket, which alone must now give the same totals.
+    // All four versions have written parts of the bucket, which alone must now give the same totals.
     await site.saved(0);
     await Promise.all([0, 1, 2].map((at) => site.stop(at, "SIGKILL")));
     site.start("new", 3, ["--bucket", `${site.bucket}-copy`, "--from", site.bucket]);
@@ -55,7 +53,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     ["0.3.0", "bucket", 10],
     ["0.4.0", "bucket", 11],
   ] as const) {
-    test(`a ${store} of ${release} is finished, and 0.6.0 and 0.5.0 open it afterwards, also after a crash`, async (t) => {
+    test(`a ${store} of ${release} is finished, and the releases since 0.5.0 open it afterwards, also after a crash`, async (t) => {
       const site = await Site.open(t, {
         hasDisks: store === "data folder",
         hasBucket: store === "bucket",
@@ -75,7 +73,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
       await site.replace("new", 0);
       await site.deploy("new", 0, "first");
       await checkBank(site);
-      for (const back of ["old", "new", "0.5.0"] as const) {
+      for (const back of ["old", "new", "0.6.0", "0.5.0"] as const) {
         await site.replace(back, 0);
         assert.equal((await site.whole(0)).format, 12);
         assert.equal(await site.succeed(back, 0, "call", "total/kept", "count"), "1\n");
@@ -86,67 +84,53 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     });
   }
 
-  for (const release of ["0.4.0", "0.5.0"] as const) {
-    test(`a member of ${release} that was overlooked is named, and loses only what it has answered as degraded`, async (t) => {
-      const site = await Site.open(t, { hasDisks: true, partitionCount });
-      await site.add(release, 0);
-      await site.add("old", 1);
-      /** Counts once on some keys through a node, and returns the keys whose answers were not degraded. */
-      const add = async (at: number, prefix: string) => {
-        await using client = await site.connect("new", at);
-        const named = keys.map((key) => prefix + key);
-        const replies = await Promise.all(
-          named.map((key) => client.get("total", key).with({ reply: "full" }).add()),
-        );
-        return named.filter((_, index) => !replies[index]!.degraded);
-      };
-      const kept = await add(0, "before");
-      assert.equal(kept.length, keys.length);
-
-      // A node that is sent to the old member alone gives up, and changes nothing.
-      const joined = await site.launch("new", 3, site.joining(0)).ended;
-      assert.notEqual(joined.how, 0);
-      assert.match(joined.stderr, wayOut);
-      assert.equal((await site.whole(1)).format, release === "0.4.0" ? 11 : 12);
-
-      site.start("new", 2, site.joining(1));
-      await site.logged(2, wayOut);
-      await site.logged(
-        0,
-        release === "0.4.0" ? /finished its upgrade to format 12.*upgrade this node/ : wayOut,
+  test("a member of 0.6.0 that was overlooked is named, and loses only what it has answered as degraded", async (t) => {
+    const site = await Site.open(t, { hasDisks: true, partitionCount });
+    await site.add("0.6.0", 0);
+    await site.add("old", 1);
+    /** Counts once on some keys through a node, and returns the keys whose answers were not degraded. */
+    const add = async (at: number, prefix: string) => {
+      await using client = await site.connect("new", at);
+      const named = keys.map((key) => prefix + key);
+      const replies = await Promise.all(
+        named.map((key) => client.get("total", key).with({ reply: "full" }).add()),
       );
-      await site.until("status names the old member", async () => {
-        const { how, stdout, stderr } = await site.run("new", 2, "status");
-        return how !== 0 && (stdout + stderr).includes("● n0 ");
-      });
-      kept.push(...(await add(0, "cut off")));
-      // The others keep running, so even their degraded calls are merged.
-      await add(1, "others");
-      kept.push(...keys.map((key) => `others${key}`));
+      return named.filter((_, index) => !replies[index]!.degraded);
+    };
+    const kept = await add(0, "before");
+    assert.equal(kept.length, keys.length);
 
-      await site.stop(0);
-      await site.add("new", 0);
-      const client = await site.connect("new");
-      await site.until("all writes are there", async () => {
-        const counts = await Promise.all(kept.map((key) => client.get("total", key).count()));
-        return counts.every((count) => count === 1);
-      });
+    // A node that is sent to the old member alone gives up, and changes nothing.
+    const joined = await site.launch("new", 3, site.joining(0)).ended;
+    assert.notEqual(joined.how, 0);
+    assert.match(joined.stderr, wayOut);
+    await site.whole(1);
+
+    site.start("new", 2, site.joining(1));
+    await site.logged(2, wayOut);
+    await site.logged(0, wayOut);
+    await site.until("status names the old member", async () => {
+      const { how, stdout, stderr } = await site.run("new", 2, "status");
+      return how !== 0 && (stdout + stderr).includes("● n0 ");
     });
-  }
+    kept.push(...(await add(0, "cut off")));
+    // The others keep running, so even their degraded calls are merged.
+    await add(1, "others");
+    kept.push(...keys.map((key) => `others${key}`));
 
-  test("a new node finishes a running cluster of the last release in format 8", async (t) => {
-    const site = await openInFormat8(t);
-    await site.replace("old", 0);
-    assert.equal((await site.whole(0)).format, 8);
-    await site.add("new", 1);
-    assert.equal((await site.whole(0)).format, 12);
-    await site.deploy("new", 1, "first");
-    await checkBank(site);
-    await checkKept(site);
+    await site.stop(0);
+    await site.add("new", 0);
+    const client = await site.connect("new");
+    await site.until("all writes are there", async () => {
+      const counts = await Promise.all(kept.map((key) => client.get("total", key).count()));
+      return counts.every((count) => count === 1);
+    });
   });
 
   test("nodes of protocol 8 are turned away but run on, and their data folders open", async (t) => {
-    const site = await openInFormat8(t);
+    const site = await Site.open(t, { hasDisks: true });
+    await site.add("prerelease", 0);
+    await site.succeed("prerelease", 0, "call", "total/kept", "add");
     const total = (await site.connect("new")).get("total", "kept");
     assert.equal(await nextOf(total.with({ maxUpdatesPerSecond: 5 }).watch("count"))(), 1);
     await assert.rejects(nextOf(total.broadcasts())(), {
@@ -207,6 +191,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     // A read that misses the short deadline is repeated by the next poll.
     const logs = () => Promise.all(consumers.map((key) => logOf(key).catch((): number[] => [])));
     const steps = [
+      () => site.replace("0.6.0", 0, 1, 2),
       () => site.replace("old", 0, 1, 2),
       () => site.replace("new", 0),
       () => site.stop(1, "SIGKILL").then(() => site.add("new", 1)),
@@ -228,9 +213,9 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     let final: (readonly number[])[] = [];
     await site.until("the last calls have arrived", async () => {
       final = await logs();
-      return final.every((log) => log.includes(249));
+      return final.every((log) => log.includes(259));
     });
-    for (const log of final) assert.deepEqual(log, [...Array(250).keys()]);
+    for (const log of final) assert.deepEqual(log, [...Array(260).keys()]);
   });
 
   test("tasks that old nodes began go on through an upgrade and back, and repeat no step", async (t) => {
@@ -247,12 +232,13 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
       });
     // Each change meets a round of parallel steps, calls and waits, and a task that is about to fail.
     const changes = [
+      () => site.replace("0.6.0", 0, 1, 2),
       () => site.replace("old", 0, 1, 2),
       () => site.replace("new", 0, 1),
       () => site.replace("new", 2).then(() => site.replace("old", 0)),
       () => site.replace("old", 1),
       // The tasks that wait in the memory of the last new node fall to old ones.
-      () => allAt("go 5").then(() => site.stop(2, "SIGKILL").then(() => site.add("old", 2))),
+      () => allAt("go 6").then(() => site.stop(2, "SIGKILL").then(() => site.add("old", 2))),
       () => site.replace("new", 0, 1, 2),
     ];
 
@@ -273,20 +259,15 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
   });
 });
 
-/** Opens a site where `n0` runs the prerelease, and has counted `total/kept` once. */
-async function openInFormat8(t: TestContext): Promise<Site> {
-  const site = await Site.open(t, { hasDisks: true });
-  await site.add("prerelease", 0);
-  await site.succeed("prerelease", 0, "call", "total/kept", "add");
-  return site;
-}
-
 /** Checks that only the orders' failed steps were repeated, each with one idempotency key. */
 function checkAttempts(site: Site, roundCount: number): void {
   const attempts = site.attempts();
   const steps = new Set(attempts.map(({ step }) => step));
   assert.equal(steps.size, 3 * roundCount * keys.length);
-  assert.deepEqual(new Set(attempts.map((each) => each.version)), new Set(["0.4.0", "old", "new"]));
+  assert.deepEqual(
+    new Set(attempts.map((each) => each.version)),
+    new Set(["0.4.0", "0.6.0", "old", "new"]),
+  );
   for (const step of steps) {
     const used = attempts.filter((each) => each.step === step).map((each) => each.idempotencyKey);
     assert.deepEqual(used, Array(step.includes("slow") ? 1 : 2).fill(used[0]), step);

@@ -87,17 +87,6 @@ export async function searchUnderWrites(t: TestContext, site: Site) {
         return roundCounts.every((count, at) => count > before[at]! + 1);
       });
     },
-    /** With old nodes in the cluster, a condition that they lack is refused through any node. */
-    async checkRefusals(): Promise<void> {
-      const where = { balance: { notIn: [0] } };
-      const refusal = { message: /notIn.*upgrade every node/ };
-      for (const reader of [readers[0]!, readers[2]!]) {
-        const search = reader.find("wallet", where, { timeoutMs });
-        await assert.rejects(search.first(), refusal);
-        await assert.rejects(search.watch()[Symbol.asyncIterator]().next(), refusal);
-        await assert.rejects(reader.total("wallet", { where, partial: true }).then(), refusal);
-      }
-    },
     async end(): Promise<void> {
       isBusy = false;
       await Promise.all(loops);

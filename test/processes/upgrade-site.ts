@@ -29,7 +29,16 @@ import type { Attempt } from "./functions/upgraded-orders.ts";
 import type { wallet } from "./functions/upgraded-wallet.ts";
 
 /** The earlier releases, the last one, and this checkout. */
-export const versions = ["prerelease", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "old", "new"] as const;
+export const versions = [
+  "prerelease",
+  "0.2.0",
+  "0.3.0",
+  "0.4.0",
+  "0.5.0",
+  "0.6.0",
+  "old",
+  "new",
+] as const;
 type Version = (typeof versions)[number];
 type Functions = bank.Functions & { wallet: typeof wallet };
 export type SiteClient = Client<Functions>;

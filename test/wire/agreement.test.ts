@@ -43,7 +43,7 @@ test("equals agree", () => {
 test("a protocol without a common version is refused first", () => {
   const refused = agree(mine, { ...theirs, protocolMin: 15, protocolMax: 16, cluster: "other" });
   assert.equal(refused?.code, "protocol_mismatch");
-  assert.match(refused.message, /^you speak protocol 15 to 16, this node 13 to 14: upgrade/);
+  assert.match(refused.message, /^you speak protocol 15 to 16, this node 14: upgrade/);
 });
 
 test("version 7 is spoken with clients, and not between nodes", () => {

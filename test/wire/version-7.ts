@@ -116,7 +116,6 @@ export const version7: Readonly<Record<string, Message>> = {
         },
       ],
     },
-  "0121040101ac02": { type: "primaries", entries: [{ partition: 1, term: 300 }] },
   "012218010203046361727401780505746f74616c01030102030176": {
     type: "watch",
     id: 1,

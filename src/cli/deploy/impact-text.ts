@@ -75,8 +75,6 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
       return `${name}: index fails for ${keys}, which find and total leave out: ${detail}`;
     case "mistyped":
       return `${name}.state.${detail}, in ${keys}. Unless the code expects that, add a field with a new name instead, and fill it in migrate`;
-    case "uncompared":
-      return `${name}: ${keys} were not compared with the new initial values, because their nodes run an older version`;
   }
 }
 

@@ -2,7 +2,6 @@
  * `latticework forget 127.0.0.1:7401`: the cluster stops waiting for a node that is permanently
  * lost, and begins the partitions anew that have no owner left.
  */
-import { LatticeError } from "../../model/error.ts";
 import { lostDecisionsWarning } from "../../views/lost-decisions.ts";
 import { recoveryText, type Recovery } from "../../views/recovery.ts";
 import { printable } from "../../views/wording.ts";
@@ -56,20 +55,13 @@ function questionOf(id: string | undefined, startsEmpty: boolean): string {
   return startsEmpty ? `${ofNode} ${ofPartitions}` : ofNode;
 }
 
-/** @param isAskedFor whether the operator must be told if the nodes cannot look for lost partitions */
+/** @param isAskedFor whether the operator wants to hear the outcome even if no partition is lost */
 async function recover(
   operator: Operator,
   startsEmpty: boolean,
   isAskedFor: boolean,
 ): Promise<Recovery | undefined> {
   const page = startsEmpty ? "forget?start-empty" : "forget";
-  try {
-    const recovery = await operator.send<Recovery>(page, "", new AbortController().signal);
-    return isAskedFor || recovery.lostCount + recovery.refoundedCount > 0 ? recovery : undefined;
-  } catch (error) {
-    // A node of 0.6.0 looks for a member without a name.
-    if (!(error instanceof LatticeError) || error.code !== "not_found") throw error;
-    if (!isAskedFor) return undefined;
-    throw new LatticeError("failed_precondition", "lost partitions need 0.7.0: upgrade the nodes");
-  }
+  const recovery = await operator.send<Recovery>(page, "", new AbortController().signal);
+  return isAskedFor || recovery.lostCount + recovery.refoundedCount > 0 ? recovery : undefined;
 }

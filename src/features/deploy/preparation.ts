@@ -9,8 +9,6 @@ import type { Preparation } from "../../runtime/registry/next-code.ts";
 import { refusal, type Bundle } from "./releases.ts";
 import { ask, type PrepareRequest } from "./requests.ts";
 
-/** The first protocol whose nodes prepare. */
-const protocol = 14;
 /** The pause between two rounds of questions. It doubles, so a small cluster is not kept waiting. */
 const pauseMs = { first: 30, max: 500 };
 /** The switch waits no longer if no node's build has advanced for this long. */
@@ -33,7 +31,7 @@ export interface Plan extends Omit<PrepareRequest, "bundleId" | "share"> {
  * @throws LatticeError `failed_precondition` if a later order has come, or the code blocks a node
  */
 export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly Unprepared[]> {
-  const { self, requests, format, scheduler, platform } = runtime;
+  const { self, requests, scheduler, platform } = runtime;
   const { bundle, advanced, ...order } = plan;
   const reloaded = new Set<string>();
   let [share, steps, advancedAt] = [0, "", platform.clock.now()];
@@ -53,7 +51,7 @@ export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly
     const peers = requests.peers.filter(
       (one) => runtime.cluster.members.get(one)?.status !== "dead",
     );
-    const nodes = [self, ...peers.filter((node) => format.speaks(node, protocol))];
+    const nodes = [self, ...peers];
     const answers = (await Promise.all(nodes.map(askNode))).map((answer) =>
       answer === "nothing" ? ready : answer,
     );
@@ -67,14 +65,9 @@ export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly
     steps = answers.map((answer) => answer?.stepCount).join();
     if (steps !== before) advancedAt = now;
     if (answers.every((answer) => answer?.share === 1) || now >= advancedAt + stalledMs) {
-      const older = peers.filter((node) => !nodes.includes(node));
-      return [
-        ...nodes.map((node, at) => ({ node, problem: shortfallOf(answers[at]) })),
-        ...older.map((node) => ({
-          node,
-          problem: "cannot build indexes ahead until it is upgraded",
-        })),
-      ].filter((one) => one.problem !== "");
+      return nodes
+        .map((node, at) => ({ node, problem: shortfallOf(answers[at]) }))
+        .filter((one) => one.problem !== "");
     }
     await pause(scheduler, waitMs);
   }

@@ -131,12 +131,9 @@ export class Refounder {
 
   /** @throws LatticeError if a running node has not answered, since it may well hold the partitions */
   #checkAnswered(awaited: readonly NodeId[]): void {
-    const { cluster, requests, format } = this.#runtime;
-    const silent = awaited.find((node) => cluster.members.get(node)?.status === "alive");
-    if (silent === undefined) return;
-    if (requests.reaches(silent) && !format.speaks(silent, 14))
-      throw refusal(`${silent} runs an earlier release, which cannot take part: upgrade it`);
-    throw new LatticeError("unavailable", `${silent} does not answer`);
+    const { members } = this.#runtime.cluster;
+    const silent = awaited.find((node) => members.get(node)?.status === "alive");
+    if (silent !== undefined) throw new LatticeError("unavailable", `${silent} does not answer`);
   }
 
   async #sourcesFor({ lost, answers }: Survey): Promise<Map<PartitionId, Source> | undefined> {

@@ -5,14 +5,13 @@
  */
 import type { IndexValue, LeftOut, SearchInput, Total } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { PartitionId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
 import type { ReadTag } from "../watch/tracking/requests.ts";
 import { answerTo, TotalMerger, type Part } from "./query/answer.ts";
-import { newerPartOf } from "./query/conditions.ts";
 import { typeMismatch } from "./query/expected-types.ts";
 import { addLeftOut } from "./query/left-out.ts";
 import type { Page } from "./query/page.ts";
@@ -49,7 +48,7 @@ interface Scan {
   /** The partitions to search, or their digest (see `Share`). */
   readonly partitions: readonly PartitionId[] | string;
   readonly readTag?: ReadTag;
-  /** Whether the search is made in a session. Nodes before 0.7.0 ignore this. */
+  /** Whether the search is made in a session. */
   readonly inSession?: boolean;
 }
 
@@ -226,18 +225,9 @@ export class Searches {
       // Other errors are retried: during a deploy, a node may lack the function or an indexed
       // value.
       if (!(error instanceof LatticeError) || finalCodes.includes(error.code)) throw error;
-      if (error.code === "invalid_argument") this.#checkUnderstands(node, query);
       gathering.problem = error.message;
       return partitions;
     }
-  }
-
-  /** A node of 0.6.0 refuses the conditions that it does not know, and asking again would not help. */
-  #checkUnderstands(node: NodeId, { type, where }: Query): void {
-    const part = newerPartOf(where);
-    if (part === undefined || this.#runtime.format.speaks(node, 14)) return;
-    const why = `${node} runs an older version, which has no ${part}: upgrade every node`;
-    throw new LatticeError("failed_precondition", `${type}: ${why}`);
   }
 
   #scanHere(

@@ -39,10 +39,10 @@ export function troublesOf(
 
 function ownerlessOf(health: Survey<"health">): readonly Remark[] {
   const reports = [...health.values()];
-  const held = new Set(reports.flatMap((report) => report.held ?? []));
+  const held = new Set(reports.flatMap((report) => report.held));
   const count = (reports[0]?.status.partitionCount ?? 0) - held.size;
   // A cluster that is still being created holds nothing.
-  if (count === 0 || held.size === 0 || reports.some((one) => one.held === undefined)) return [];
+  if (count === 0 || held.size === 0) return [];
   const hasBucket = reports.some(({ status }) => status.bucket !== undefined);
   const what = `no running node has a copy of ${partitionsText(count)}`;
   const otherwise = hasBucket ? "load them from the bucket" : "give their keys up";

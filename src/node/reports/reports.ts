@@ -114,8 +114,7 @@ function reportersOf(parts: NodeParts, life: Life) {
     health: async () => ({
       lackingCount: await lackingCountOf(parts),
       status: life.status(),
-      // Nodes before 0.7.0 leave this out.
-      ...({ held: heldBy(parts) } as { readonly held?: readonly number[] }),
+      held: heldBy(parts),
       upMs: clock.now() - startedAt,
       loopDelayMs: parts.cluster.loopDelaysMs.at(-1) ?? 0,
     }),

@@ -17,7 +17,6 @@ import { newestFormat, oldestFormat } from "../../model/version.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { FormatStages, RefusedMessage } from "../../wire/messages.ts";
 import type { Buggify } from "../buggify.ts";
-import { protocolMax } from "../../wire/agreement.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import { refusal, type Greeting } from "../links/handshake.ts";
 import type { Links } from "../links/links.ts";
@@ -41,15 +40,10 @@ export interface ClusterFormatOptions {
   readonly buggify: Buggify | undefined;
 }
 
-/** How long a node with an older protocol is expected back after its link has ended. */
-const olderNodeMs = 5 * 60_000;
-
 export class ClusterFormat {
   readonly #options: ClusterFormatOptions;
   readonly #refusals: RefusalLog;
   readonly #oldest: Format;
-  /** The nodes whose last link had an older protocol, and since when each is known to have no link. */
-  readonly #older = new Map<NodeId, { readonly protocol: number; missedAt: number | undefined }>();
   #stages: FormatStages;
   #current: Format;
   /** The newest format that `require` has secured, so that its further calls cost nothing. */
@@ -117,19 +111,6 @@ export class ClusterFormat {
     return (this.#options.links.link(node)?.data?.protocol ?? 0) >= protocol;
   }
 
-  /** Whether all nodes speak a protocol version, also those that were linked until lately. */
-  allSpeak(protocol: number): boolean {
-    if (this.#older.size === 0) return true;
-    const { links, platform } = this.#options;
-    const now = platform.clock.now();
-    for (const [node, older] of this.#older) {
-      older.missedAt = links.link(node) === undefined ? (older.missedAt ?? now) : undefined;
-      if (now - (older.missedAt ?? now) > olderNodeMs) this.#older.delete(node);
-      else if (older.protocol < protocol) return false;
-    }
-    return true;
-  }
-
   /**
    * Merges a connecting node's progress in upgrading the cluster format into this node's own.
    * Returns a refusal if their formats are incompatible.
@@ -156,9 +137,6 @@ export class ClusterFormat {
   linkUp(node: NodeId): void {
     const link = this.#options.links.link(node);
     if (!this.speaks(node, protocolDemandedAt(this.#stages))) return link?.terminate();
-    const protocol = link?.data?.protocol ?? protocolMax;
-    if (protocol < protocolMax) this.#older.set(node, { protocol, missedAt: undefined });
-    else this.#older.delete(node);
     link?.send("data", { type: "format", ...this.#stages });
   }
 

@@ -7,7 +7,7 @@ import type { EntityName } from "../../model/ids.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
 import { triggerCaller } from "../outbox/outbox-caller.ts";
 import { AskCounts } from "../turns/ask-counts.ts";
-import { askPrefix, digestText, pathOf } from "../turns/ask-path.ts";
+import { digestText, pathOf } from "../turns/ask-path.ts";
 import type { Trigger } from "../turns/turn-request.ts";
 import { clusterMs, type TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
@@ -20,10 +20,8 @@ export type SettlingName = CallName & { readonly settled: number };
 const seriesDigits = 16;
 
 /** Whether another run of a turn's call would have the same name. */
-export function hasName({ request }: Turn, services: TurnServices): boolean {
-  if (request.trigger === undefined) return request.metadata.caller !== "";
-  // A node of 0.6.0 would fail an ask that has changed, and so stop the trigger for good.
-  return services.isUpgraded?.() !== false;
+export function hasName({ request }: Turn): boolean {
+  return request.trigger !== undefined || request.metadata.caller !== "";
 }
 
 /** An ask of a handler that is not part of a transaction, which its key will record. */
@@ -43,10 +41,7 @@ export function nameOfAsk(
   const { path, principal } = turn.request.metadata;
   const own = turn.part === undefined ? (turn.askPath?.position ?? path) : pathInId(turn);
   const position = below(own, String(step));
-  // Below a node of 0.6.0 that has added to a full path, the asks go on in its way.
-  const isFull =
-    recorded !== undefined && services.isUpgraded?.() === true && !own.startsWith(askPrefix);
-  if (!isFull) return nameWith(turn, services, position);
+  if (recorded === undefined) return nameWith(turn, services, position);
   const counts = (turn.askCounts ??= new AskCounts(path === "" ? "" : shortIdOf(turn)));
   const digest = digestText(callDigest(recorded.operation, recorded.input, principal));
   return nameWith(turn, services, pathOf(counts.add(recorded.key, digest, position)));

@@ -81,7 +81,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
         });
       };
       const made = { turn, services, open, done };
-      if (mayChange) noteRecord(turn, services, request);
+      if (mayChange) noteRecord(turn, request);
       if (mayChange && needsMajority(turn, services))
         holdForMajority(turn, services, settings.acks === "durable", releaseOf(made, request));
       else if (turn.heldAsks !== undefined) holdInOrder(turn, releaseOf(made, request));
@@ -139,8 +139,8 @@ function releaseOf(made: MadeAsk, request: AskRequest): (error?: LatticeError) =
 }
 
 /** Notes the key that a call will leave a lasting record with, if it will. */
-function noteRecord(turn: Turn, { isUpgraded }: TurnServices, request: AskRequest): void {
-  if (isBackgroundAsk(request.metadata) && isUpgraded?.() === true)
+function noteRecord(turn: Turn, request: AskRequest): void {
+  if (isBackgroundAsk(request.metadata))
     turn.addRecordingKey(entityName(request.functionName, request.key));
 }
 
@@ -226,9 +226,7 @@ function isNamed(turn: Turn, services: TurnServices, call: TurnAsk): boolean {
   if (isInternalName(operation)) return false;
   if (turn.part !== undefined) return turn.request.metadata.caller !== "";
   const { registry } = services;
-  return (
-    hasName(turn, services) && !turn.isStateless && !registry.runsAnywhere(functionName, operation)
-  );
+  return hasName(turn) && !turn.isStateless && !registry.runsAnywhere(functionName, operation);
 }
 
 const unnamed: SettlingName = { caller: "", number: 0, path: "", endsAt: 0, settled: 0 };

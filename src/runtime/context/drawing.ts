@@ -35,7 +35,7 @@ function drawsOf(turn: Turn, services: TurnServices): Draws | undefined {
   if (turn.isRevoked) return undefined;
   if (turn.draws !== undefined) return turn.draws;
   const isRecorded = !turn.operation.isQuery && !turn.isStateless && turn.part === undefined;
-  if (!isRecorded || !hasName(turn, services)) return undefined;
+  if (!isRecorded || !hasName(turn)) return undefined;
   const draws = (turn.draws = new Draws());
   // A note always counts among these bytes, and most keys have none.
   if (turn.draft!.entity.retryBytes > 0) inherit(turn, services, draws);
@@ -59,7 +59,7 @@ export function takeDrawRecords(turn: Turn, services: TurnServices): EndedCall[]
   return draws.takeNews().map((note) => {
     const name = nameOfNote(turn, services, noteMark + String(++draws.noteCount));
     const { settled } = name;
-    const record = recordOf(turn, okOutcome(services.values.encode(note)), services, name);
+    const record = recordOf(turn, okOutcome(services.values.encode(note)), name);
     return { ...record, received: settled, settled };
   });
 }

@@ -7,7 +7,7 @@
  *
  *     /parent/digest/repeat/ordinal/position/rank
  *
- * The path of its record lacks the rank. Nodes of 0.6.0 and the calls within a transaction use the position alone.
+ * The path of its record lacks the rank. The calls within a transaction use the position alone.
  */
 import type { CallMetadata } from "../../model/call-metadata.ts";
 
@@ -35,11 +35,8 @@ export function pathOf({ position, parent, digest, repeat, ordinal, rank }: AskP
   return `/${parent}/${digest}/${repeat}/${ordinal}/${position}/${rank}`;
 }
 
-/** A node of 0.6.0 takes a full path for a position, and adds its own steps after a dot. */
 export function hasFullPath({ path, chain }: CallMetadata): boolean {
-  return (
-    path.startsWith(askPrefix) && chain.length > 0 && !path.includes(".", path.lastIndexOf("/"))
-  );
+  return path.startsWith(askPrefix) && chain.length > 0;
 }
 
 /** Reads a full path. That of a record gives the rank 0. */

@@ -28,8 +28,6 @@ import type { Turn } from "./turn.ts";
 /** Marks the path of the record that holds a call's `acks`. No nested call has such a path. */
 const acksMark = "!";
 
-type Services = Pick<TurnServices, "isUpgraded">;
-
 /** The record that a repeated call has found. */
 export interface FoundRecord extends Pick<EndedCall, "outcome" | "until"> {
   readonly name: CallName;
@@ -58,7 +56,6 @@ export function recordedName(turn: Turn, entity: Entity): CallName {
     askPath === undefined
       ? recordsAt(turn, entity, metadata.path)[0]
       : recordedPath(turn, entity, askPath);
-  // A node of 0.6.0 records any ask under its path as it is.
   return path === undefined ? metadata : withPath(metadata, path);
 }
 
@@ -66,7 +63,7 @@ function recordedPath(turn: Turn, entity: Entity, ask: AskPath): string | undefi
   const { metadata } = turn.request;
   const [own] = pathsBelow(turn, entity, identityOf(ask));
   if (own !== undefined || ask.rank === 0) return own;
-  // A node of 0.6.0 may have made the ask, under its position.
+  // Version 0.6.0 has stored the record of an ask under its position alone.
   if (findRecord(turn, entity, withPath(metadata, ask.position)).type === "hit")
     return ask.position;
   const prefix = siblingPrefix(ask);
@@ -104,15 +101,10 @@ function namesOf(turn: Turn): string[] {
  * Returns the record of a turn's call.
  * @param call the name of a record that it has already, or of a note about the call
  */
-export function recordOf(
-  turn: Turn,
-  outcome: Outcome,
-  { isUpgraded }: Services,
-  call: CallName = newName(turn),
-): EndedCall {
+export function recordOf(turn: Turn, outcome: Outcome, call: CallName = newName(turn)): EndedCall {
   const { received, settled, operation, input, metadata } = turn.request;
   const { number, path } = call;
-  const isLasting = isBackgroundAsk(call) && isUpgraded?.() === true;
+  const isLasting = isBackgroundAsk(call);
   const caller = isLasting ? lastingName(call.caller, rootOf(turn)) : dedupeName(turn, call);
   const digest = callDigest(operation, input, metadata.principal);
   const until = isLasting ? call.endsAt + untoldAskMs : comesUntil(call);
@@ -165,10 +157,9 @@ export function renewalOf(
   turn: Turn,
   { dedupe }: Entity,
   known: FoundRecord,
-  services: Services,
 ): EndedCall | undefined {
   if (turn.request.metadata.chain.length === 0 || known.outcome.type !== "ok") return undefined;
-  const record = recordOf(turn, known.outcome, services, known.name);
+  const record = recordOf(turn, known.outcome, known.name);
   return record.until > known.until + renewalMs || !dedupe.knows(record.caller)
     ? record
     : undefined;
@@ -179,7 +170,7 @@ export function renewalOf(
  * handler, so it could not find that out. The record looks like that of a nested call, and ends like one.
  */
 export function acksRecordOf(turn: Turn, services: TurnServices): EndedCall {
-  const record = recordOf(turn, okOutcome(services.values.encode(turn.acks)), services);
+  const record = recordOf(turn, okOutcome(services.values.encode(turn.acks)));
   return { ...record, path: acksPathOf(record.path) };
 }
 

@@ -7,7 +7,6 @@
  * back, or meets a node that cannot answer, the youngest chain's waiting call is aborted.
  *
  * A probe stops at a key that only locks hold, because no wait for those lasts (`key-locks.ts`).
- * Beside nodes of 0.6.0, a key keeps to wait–die: it aborts the waiting calls younger than its holder.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
@@ -22,7 +21,6 @@ const waitMs = { first: 5, max: 320 } as const;
 /** What the probes need from `Turns`. */
 interface Host {
   readonly timers: Pick<Timers, "after">;
-  canProbe(): boolean;
   queueOf(name: EntityName): EntityQueue | undefined;
   /** Aborts a waiting nested call. */
   refuse(turn: Turn, why: "circle" | "unknown"): void;
@@ -79,10 +77,6 @@ export class Circles {
   }
 
   async #probe(queue: EntityQueue, holder: Turn): Promise<void> {
-    if (!this.#host.canProbe()) {
-      for (const turn of queue.takeYounger(holder)) this.#host.refuse(turn, "unknown");
-      return;
-    }
     const waiting = [queue.oldestNested, oldestNestedLock(queue)];
     if (waiting.every((age) => age === undefined || isYounger(age, holder))) return;
     const { ageTime, ageId } = holder;

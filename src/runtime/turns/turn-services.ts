@@ -18,11 +18,6 @@ export interface TurnServices {
   readonly moves?: Moves;
   /** It is absent where there is no outbox. */
   readonly background?: Background;
-  /**
-   * Whether no node of 0.6.0 is in the cluster. Those know no probes (`circles.ts`), full paths of
-   * asks (`ask-path.ts`) or lasting records (`call-records.ts`). It is absent where there is no cluster.
-   */
-  readonly isUpgraded?: () => boolean;
 }
 
 /** What the asks of sends and triggers need from the node (`outbox/background-asks.ts`). */

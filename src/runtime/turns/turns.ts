@@ -132,7 +132,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     });
     this.circles = new Circles({
       timers,
-      canProbe: () => services.isUpgraded?.() !== false,
       queueOf: (name) => this.#queues.get(name),
       refuse: (turn, why) => this.abort(turn, this.#letGo(turn, why)),
     });

@@ -90,7 +90,7 @@ export const functionsFields: FieldsOf<Omit<FunctionsMessage, "type">> = {
 const leadFields: FieldsOf<Lead> = {
   partition: varint,
   term: varint,
-  genesis: { absent: since(14, optional(name), undefined) },
+  genesis: { absent: optional(name) },
 };
 
 export const primariesFields: FieldsOf<Omit<PrimariesMessage, "type">> = {

@@ -201,16 +201,11 @@ test("types are compared after migrate, by deploys too, and also in a field that
   await stage.end();
 });
 
-test("a comparison of types says which keys it has missed, and fails no check", async (t) => {
+test("a comparison of types says which keys it has missed, and fails no check", async () => {
   const stage = await start();
   const state = { ...itemOf().state, added: crdt.register(0) };
   const item = defineFunction({ state, handlers: { get: () => 0 } });
   const functions = { item, unused: itemOf() };
-  const { format } = stage.node("a").parts;
-  const speaks = t.mock.method(format, "speaks", (node: string) => node !== "b");
-  const count = countsOf((await stage.survey(functions)).types)["item uncompared"]!;
-  assert.ok(count > 0 && count < 30);
-  speaks.mock.restore();
   const { impact, types } = await stage.survey(functions, () => {
     for (const host of ["b", "c"]) if (stage.nodes.has(host)) stage.crash(host);
   });

@@ -41,8 +41,8 @@ async function greet(cluster: VirtualCluster, changes: Partial<HelloMessage> = {
   const peer = await dialRaw(cluster, `old-${(greetingCount += 1)}`, "a", true);
   peer.channel.send({
     type: "hello",
-    protocolMin: 11,
-    protocolMax: 13,
+    protocolMin: 13,
+    protocolMax: 14,
     features: featuresOf(finished),
     channel: "control",
     cluster: "default",
@@ -95,13 +95,13 @@ for (const [stage, answer, format] of [
   });
 }
 
-test("a node of protocol 8 to 12 is told the way out, and never by a mismatch, which would end it", async () => {
+test("a node of protocol 8 to 13 is told the way out, and never by a mismatch, which would end it", async () => {
   const cluster = new VirtualCluster();
   await cluster.start("a");
   for (let spoken = 8; spoken < nodeProtocolMin; spoken++) {
     const peer = await greet(cluster, { protocolMin: 8, protocolMax: spoken, features: [] });
     assert.equal(answerTo(peer), "not_ready");
-    assert.match(JSON.stringify(peer.received), /upgraded to 0\.6\.0 first/);
+    assert.match(JSON.stringify(peer.received), /upgraded to 0\.7\.0 first/);
   }
   await cluster.end();
 });
@@ -135,23 +135,6 @@ test("a linked node that does not know the step holds the upgrade up, and is cut
   parts.format.advance({ stage12: "promised" });
   await cluster.until("it is cut off", () => data.closed !== undefined);
   assert.ok(data.received.some(({ type }) => type === "functions"));
-  await cluster.end();
-});
-
-test("a node of the last release counts while it is linked, and for five minutes after", async () => {
-  const cluster = new VirtualCluster();
-  const { format, cluster: driver } = (await cluster.start("a")).node.parts;
-  assert.equal(format.allSpeak(14), true);
-  const links = [await greet(cluster), await greet(cluster, { channel: "data" })];
-  await cluster.until("it is a member", () => driver.members.has("old"));
-  assert.deepEqual([format.allSpeak(13), format.allSpeak(14)], [true, false]);
-  for (const { channel } of links) channel.terminate();
-  await cluster.sleep(1_000);
-  assert.equal(format.allSpeak(14), false);
-  await cluster.sleep(290_000);
-  assert.equal(format.allSpeak(14), false);
-  await cluster.sleep(20_000);
-  assert.equal(format.allSpeak(14), true);
   await cluster.end();
 });
 

@@ -194,15 +194,3 @@ for (const order of ["older", "younger"]) {
     assert.equal(abortedCount(), 0);
   });
 }
-
-test("beside a node of the last release, a younger call is aborted if its key's holder awaits a call", async (t) => {
-  const { cluster, client, time, done, keyOn, leaderOf } = await openStage(t, functions);
-  const [shop, slow] = [keyOn("a", "room"), keyOn("c", "room")];
-  const buyer = keyOn("a", "room", [shop]);
-  t.mock.method(leaderOf(`room/${shop}`).parts.format, "allSpeak", () => false);
-  const holding = client.get("room", shop).ask([slow, 1_000]);
-  await time.sleep(10);
-  await done(Promise.all([holding, client.get("room", buyer).visit({ hops: [visit(shop)] })]));
-  assert.ok(cluster.life("a").node!.status().counters.aborted > 0, "nothing was aborted");
-  assert.equal(await done(client.get("room", shop).visits()), 1);
-});

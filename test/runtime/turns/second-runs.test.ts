@@ -7,6 +7,7 @@ import {
   type HandlerContext,
   type QueryContext,
 } from "../../../src/entry/main.ts";
+import { parseAskPath } from "../../../src/runtime/turns/ask-path.ts";
 import { openStage } from "./stage.ts";
 
 const [minuteMs, dayMs] = [60_000, 86_400_000];
@@ -251,18 +252,24 @@ for (const way of ["byTimer", "bySend", "byTask"] as const) {
   });
 }
 
-for (const older of [1, 2]) {
-  test(`calls take effect once if only run ${older} has a node of the last release beside it`, async (t) => {
-    const { cluster, handle, hang, valuesOf } = await open(t, async (ctx) => {
-      for (const value of [1, 2]) await ctx.get(book, "log").note(value);
-      await ctx.get(book, "middle").pass("deep");
-      return [];
-    });
-    t.mock.method(cluster.running()[0]!.parts.format, "allSpeak", () => runCount !== older);
-    await hang(() => handle.bySend(), 3_000);
-    assert.deepEqual([await valuesOf("log"), await valuesOf("deep")], [[1, 2], [1]]);
+test("calls take effect once if 0.6.0 has recorded the first run's under their positions", async (t) => {
+  const { cluster, handle, hang, valuesOf } = await open(t, async (ctx) => {
+    for (const value of [1, 2]) await ctx.get(book, "log").note(value);
+    await ctx.get(book, "middle").pass("deep");
+    return [];
   });
-}
+  const { caller } = cluster.running()[0]!.parts;
+  const ask = caller.ask.bind(caller);
+  t.mock.method(caller, "ask", (...[request, done]: Parameters<typeof ask>) => {
+    const path = parseAskPath(request.metadata.path).position;
+    return ask(
+      runCount > 1 ? request : { ...request, metadata: { ...request.metadata, path } },
+      done,
+    );
+  });
+  await hang(() => handle.bySend(), 3_000);
+  assert.deepEqual([await valuesOf("log"), await valuesOf("deep")], [[1, 2], [1]]);
+});
 
 test("an ask that takes the position of an earlier run's ask has another id", async (t) => {
   const ids = new Set<string>();

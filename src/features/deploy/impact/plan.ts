@@ -56,7 +56,7 @@ export function deployPlans(before: Definitions, after: Definitions, id: string)
   return plans.filter((plan) => hasImpact(plan) || comparesTypes(plan));
 }
 
-export function comparesTypes({ retyped = [] }: Plan): boolean {
+function comparesTypes({ retyped = [] }: Plan): boolean {
   return retyped.length > 0;
 }
 

@@ -16,7 +16,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import { ask } from "../requests.ts";
 import type { Cursor } from "./examine-keys.ts";
 import { Findings } from "./findings.ts";
-import { comparesTypes, hasImpact, type Plan } from "./plan.ts";
+import { hasImpact, type Plan } from "./plan.ts";
 
 /** How much time a survey may take. Its functions share `usualMs` and `mostMs` equally. */
 export interface Effort {
@@ -36,8 +36,6 @@ export const efforts = {
 const sampleKeysMin = 1_000;
 const turnMsMax = 1_000;
 const retryMs = 500;
-/** Nodes below this protocol ignore `Plan.retyped`. */
-const typesProtocol = 14;
 
 /**
  * Carries out the plans, and yields the progress. Never throws for a node that fails.
@@ -70,7 +68,7 @@ export async function* survey(
 }
 
 function isOfTypes({ type }: Finding): boolean {
-  return type === "mistyped" || type === "uncompared";
+  return type === "mistyped";
 }
 
 /** Runs a survey to its end, and returns only what deserves a warning. No list is empty. */
@@ -140,7 +138,7 @@ class FunctionSurvey {
   }
 
   async #ask(node: NodeId): Promise<number> {
-    const { routes, requests, format, self } = this.#runtime;
+    const { routes, requests, self } = this.#runtime;
     const isLed = ([partition]: Cursor): boolean => routes.primaryOf(partition) === node;
     const cursors = this.#cursors.filter(isLed);
     const others = this.#cursors.filter((cursor) => !isLed(cursor));
@@ -154,14 +152,6 @@ class FunctionSurvey {
     });
     if (answer === null) return 0;
     for (const finding of answer.findings) this.#findings.add(finding);
-    const isOlder = node !== self && !format.speaks(node, typesProtocol);
-    if (isOlder && comparesTypes(this.#plan) && answer.keyCount > 0)
-      this.#findings.add({
-        type: "uncompared",
-        detail: "",
-        keyCount: answer.keyCount,
-        examples: [],
-      });
     this.#cursors = [...others, ...answer.cursors];
     this.#keyCount += answer.keyCount;
     this.#danger = answer.danger;

@@ -4,7 +4,6 @@
  * (`standby.ts`), and a primary learns whether the target of a handover is ready.
  */
 import type { NodeId, PartitionId } from "../../../model/ids.ts";
-import { pause } from "../../../platform/pause.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { answering, type RequestName } from "../../../runtime/operations.ts";
 import type { FunctionIndex } from "../function-index.ts";
@@ -40,12 +39,8 @@ interface Answer {
 }
 
 const indexesOperation: RequestName<Question, Answer> = "(indexes)";
-/** The first protocol that has the question. */
-const protocol = 14;
 const askEveryMs = 250;
 const timeoutMs = 5_000;
-/** A node of 0.6.0 cannot be asked. Had its index hung, its watchdog would have warned by this time. */
-const olderNodeMs = 1_500;
 /** A handover waits no longer for a target whose build has stood still for this long. */
 const stalledMs = 10_000;
 /** What is known of a target is forgotten when no handover has asked for it for this long. */
@@ -131,7 +126,7 @@ export class OtherNodes {
   }
 
   #mayAsk(node: NodeId): boolean {
-    return this.#runtime.format.speaks(node, protocol);
+    return this.#runtime.requests.reaches(node);
   }
 
   async #ask(node: NodeId): Promise<void> {
@@ -157,14 +152,11 @@ export class OtherNodes {
   }
 
   async #answerOf(node: NodeId, offered: readonly PartitionId[]): Promise<Answer | undefined> {
-    const { requests, scheduler } = this.#runtime;
-    if (this.#mayAsk(node)) {
-      const question = { searched: this.#indexes.searched.times, offered };
-      return requests.ask(node, indexesOperation, question, { timeoutMs }).catch(() => undefined);
-    }
-    await pause(scheduler, olderNodeMs);
-    const isOlder = requests.reaches(node) && !this.#mayAsk(node);
-    return isOlder ? { isBuilding: false, isReady: true, stepCount: 0 } : undefined;
+    if (!this.#mayAsk(node)) return undefined;
+    const question = { searched: this.#indexes.searched.times, offered };
+    return this.#runtime.requests
+      .ask(node, indexesOperation, question, { timeoutMs })
+      .catch(() => undefined);
   }
 
   #noteAnswer(target: Target, offered: readonly PartitionId[], answer: Answer): void {

@@ -86,12 +86,6 @@ export function isMet({ name, meets, intervals, term }: Condition, { values }: R
   );
 }
 
-/** Returns a part of valid conditions that nodes of 0.6.0 do not know, if there is one. */
-export function newerPartOf(where: unknown): string | undefined {
-  const all = Object.values(where as object).filter(isRecord);
-  return ["contains", "notIn"].find((part) => all.some((wanted) => part in wanted));
-}
-
 /** @param wordNames the names of the indexed values that hold words */
 export function conditionsOf(
   verb: string,
