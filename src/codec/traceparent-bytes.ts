@@ -1,11 +1,8 @@
-/**
- * The size of a binary trace context: 1 byte of version, 16 of trace id, 8 of span id and 1 of
- * flags.
- */
+/** The binary form of a W3C `traceparent`. */
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
-import { MalformedBytes } from "./malformed.ts";
 
+/** 1 byte of version, 16 of trace id, 8 of span id and 1 of flags. */
 export const traceparentBytes = 26;
 
 const template = `00-${"0".repeat(32)}-${"0".repeat(16)}-00`;
@@ -23,17 +20,17 @@ export function writeTraceparent(to: ByteWriter, traceparent: string): void {
 }
 
 /**
- * Reads a binary trace context as a `traceparent`.
- * @throws MalformedBytes if it is truncated or invalid, such as with an all-zero id
+ * Reads a binary trace context as a `traceparent`, or returns `undefined` if it is not a valid one.
+ * Versions up to 0.7.0 stored and sent the ids of zeros that a tracer gives when it records nothing.
+ * @throws MalformedBytes if it is truncated
  */
-export function readTraceparent(from: ByteReader): string {
+export function readTraceparent(from: ByteReader): string | undefined {
   const version = readPairs(from, 0, 1);
   const traceId = readPairs(from, 1, 17);
   const spanId = readPairs(from, 17, 25);
   readPairs(from, 25, traceparentBytes);
-  if (version !== 0 || traceId === 0 || spanId === 0)
-    throw new MalformedBytes("has a trace of an unknown form");
-  return String.fromCharCode(...characters);
+  const isValid = version === 0 && traceId !== 0 && spanId !== 0;
+  return isValid ? String.fromCharCode(...characters) : undefined;
 }
 
 /** Reads the bytes from `start` up to `end` into `characters`. Returns 0 only if all of them are 0. */

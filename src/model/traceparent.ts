@@ -29,7 +29,7 @@ const flagsAt = spanIdAt + spanIdDigits + 1;
 
 /** Whether `text` is a W3C traceparent of version 00; ids of only zeros are invalid. */
 export function isTraceparent(text: unknown): text is string {
-  return typeof text === "string" && pattern.test(text);
+  return typeof text === "string" && text !== "" && pattern.test(text);
 }
 
 /**

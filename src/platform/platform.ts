@@ -69,7 +69,7 @@ export interface TraceIds {
   hex(digits: number): string;
 }
 
-/** Creates tracing spans, which record how long each step of a call takes. */
+/** Creates tracing spans, which record how long each step of a call takes. It never throws. */
 export interface Tracer {
   begin(span: SpanStart): Span;
 }
@@ -84,7 +84,8 @@ export interface SpanStart {
 }
 
 export interface Span {
-  readonly traceparent: string;
+  /** A valid traceparent, or `undefined` if the tracer has given the span no valid ids. */
+  readonly traceparent: string | undefined;
   /** Runs `code` with this span active, so that the spans it starts become children. */
   run<T>(code: () => T): T;
   /** Ends the span, and marks it as failed if `error` is given. */

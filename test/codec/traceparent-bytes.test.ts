@@ -25,16 +25,18 @@ test("a trace context takes 26 bytes, in the order of its digits", () => {
   reader.finish();
 });
 
-test("too few bytes, another version, and ids of nothing but zeros are malformed", () => {
+test("another version and ids of zeros are read as no trace, and only too few bytes are malformed", () => {
   const whole = new Uint8Array(traceparentBytes).fill(7, 1);
-  assert.match(readTraceparent(new ByteReader(whole)), /^00-(07){16}-(07){8}-07$/);
+  assert.match(readTraceparent(new ByteReader(whole))!, /^00-(07){16}-(07){8}-07$/);
+  assert.throws(() => readTraceparent(new ByteReader(whole.subarray(0, -1))), MalformedBytes);
   for (const bytes of [
-    whole.subarray(0, -1),
     whole.slice().fill(1, 0, 1),
     new Uint8Array(traceparentBytes),
     whole.slice().fill(0, 1, 17),
     whole.slice().fill(0, 17, 25),
   ]) {
-    assert.throws(() => readTraceparent(new ByteReader(bytes)), MalformedBytes);
+    const reader = new ByteReader(bytes);
+    assert.equal(readTraceparent(reader), undefined);
+    reader.finish();
   }
 });

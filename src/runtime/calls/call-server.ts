@@ -440,9 +440,10 @@ export class CallServer {
       ...spanOf(call, "client", call.metadata.trace),
       name: "forward",
     });
+    const trace = span?.traceparent;
     const passedOn: CallMessage = {
       ...call,
-      ...(span === undefined ? {} : { metadata: { ...call.metadata, trace: span.traceparent } }),
+      metadata: trace === undefined ? call.metadata : { ...call.metadata, trace },
       partition,
       tableId: routes.tableId >>> 0,
       hop: call.hop + 1,

@@ -2,6 +2,7 @@
 import type { Trace } from "../../definition/contexts.ts";
 import {
   firstFlags,
+  isTraceparent,
   spanIdDigits,
   spanIdOf,
   traceFlagsOf,
@@ -17,14 +18,14 @@ import type { TurnServices } from "./turn-services.ts";
 
 /**
  * Creates the ids of a child span without recording the span.
- * @param parent a traceparent, or "" to start a new trace
+ * @param parent a traceparent; anything else starts a new trace
  */
 export function spanBelow(
   parent: string,
   { platform, settings }: Pick<TurnServices, "platform" | "settings">,
 ): Trace {
   const { traceIds } = platform;
-  const isRoot = parent === "";
+  const isRoot = !isTraceparent(parent);
   const traceId = isRoot ? traceIds.hex(traceIdDigits) : traceIdOf(parent);
   const spanId = traceIds.hex(spanIdDigits);
   // A node records no spans itself, but passes the flags on to those that do.
@@ -34,7 +35,8 @@ export function spanBelow(
 
 /** The span of a turn from its arrival to its answer, used when the program has a tracer. */
 export class RecordedSpan {
-  readonly trace: Trace;
+  /** Is `undefined` if the tracer has given no valid ids. The turn then makes its own. */
+  readonly trace: Trace | undefined;
   readonly #tracer: Tracer;
   readonly #span: Span;
   /** The child span that covers the wait for replication. */
@@ -45,6 +47,7 @@ export class RecordedSpan {
     this.#tracer = tracer;
     this.#span = tracer.begin(spanOf({ functionName, key, operation }, "server", metadata.trace));
     const { traceparent } = this.#span;
+    if (traceparent === undefined) return;
     const ids = { traceId: traceIdOf(traceparent), spanId: spanIdOf(traceparent) };
     this.trace = Object.freeze({ ...ids, traceparent });
   }
@@ -54,7 +57,7 @@ export class RecordedSpan {
   }
 
   waitsForCopies(): void {
-    const parent = this.trace.traceparent;
+    const parent = this.trace?.traceparent ?? "";
     this.#copies = this.#tracer.begin({ name: "copies", kind: "internal", parent });
   }
 

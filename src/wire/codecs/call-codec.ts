@@ -27,6 +27,7 @@ import {
   type Incoming,
   type Outgoing,
 } from "./field.ts";
+import { isTraceparent } from "../../model/traceparent.ts";
 import { acksByte, acksOf, callFlags, flagsOf, readFromOf, whenSplitOf } from "../call-flags.ts";
 import {
   replyFlags,
@@ -131,7 +132,7 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
     readTag.write(to, metadata.readTag);
   }
   if (call.seen !== undefined) logPosition.write(to, call.seen);
-  if (metadata.trace !== "") writeTraceparent(bytes, metadata.trace);
+  if ((present & parts.trace) !== 0) writeTraceparent(bytes, metadata.trace);
   if (metadata.principal !== "") names.write(bytes, metadata.principal);
   bytes.raw(call.input);
 }
@@ -144,7 +145,7 @@ function partsOf({ metadata, received, seen }: CallMessage, acks: number): numbe
   if (metadata.ageTime !== 0 || metadata.ageId !== "") present |= parts.age;
   if (metadata.chain.length > 0 || metadata.readTag !== "") present |= parts.chain;
   if (seen !== undefined) present |= parts.seen;
-  if (metadata.trace !== "") present |= parts.trace;
+  if (isTraceparent(metadata.trace)) present |= parts.trace;
   if (metadata.principal !== "") present |= parts.principal;
   return present;
 }
@@ -238,7 +239,7 @@ function readRare(from: Incoming, present: number): Rare {
     chain: (present & parts.chain) === 0 ? plainMetadata.chain : chain.read(from),
     readTag: (present & parts.chain) === 0 ? "" : readTag.read(from),
     seen: (present & parts.seen) === 0 ? undefined : logPosition.read(from),
-    trace: (present & parts.trace) === 0 ? "" : readTraceparent(from.bytes),
+    trace: (present & parts.trace) === 0 ? "" : (readTraceparent(from.bytes) ?? ""),
     principal: (present & parts.principal) === 0 ? "" : from.names.read(from.bytes),
   };
 }

@@ -2,16 +2,18 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { trace } from "@opentelemetry/api";
+import { context, createContextKey, trace } from "@opentelemetry/api";
 import {
   InMemorySpanExporter,
   NodeTracerProvider,
+  RandomIdGenerator,
   SimpleSpanProcessor,
   type ReadableSpan,
 } from "@opentelemetry/sdk-trace-node";
 import { connect, type Client } from "../../../src/entry/client.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { startNode, type Node } from "../../../src/entry/node.ts";
+import { isTraceparent } from "../../../src/model/traceparent.ts";
 
 const stock = defineFunction({
   state: { left: crdt.counter() },
@@ -30,6 +32,11 @@ const cart = defineFunction({
     order(ctx) {
       ctx.send(stock, ctx.key).take(1);
     },
+    check: (ctx) =>
+      ctx
+        .get(stock, ctx.key)
+        .take(1)
+        .then(() => ctx.trace),
     refuse: (ctx) => ctx.fail("not_found", "no such item"),
   },
 });
@@ -37,7 +44,9 @@ const functions = { cart, stock };
 type Functions = typeof functions;
 
 const exporter = new InMemorySpanExporter();
-const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
+const processor = new SimpleSpanProcessor(exporter);
+const idGenerator = new RandomIdGenerator();
+const provider = new NodeTracerProvider({ idGenerator, spanProcessors: [processor] });
 let nodes: Node<Functions>[];
 let client: Client<Functions>;
 /** Led by the first node, to which the client is connected, and by the second. */
@@ -139,3 +148,30 @@ test("a failed call says why, and hangs below the traceparent that it was given"
     if (span.name !== "copies") assert.equal(span.attributes["latticework.key"], near);
   }
 });
+
+/** Makes a call that is forwarded, asks and sends, and checks that its handler has a valid trace. */
+async function assertCallsWork(): Promise<void> {
+  const { traceparent } = await client.get("cart", far).check();
+  assert.ok(isTraceparent(traceparent), traceparent);
+  await client.get("cart", far).order();
+  await assert.rejects(client.get("cart", far).refuse(), { code: "not_found" });
+}
+
+test("calls work where the program suppresses tracing", async () => {
+  const key = createContextKey("OpenTelemetry SDK Context Key SUPPRESS_TRACING");
+  await context.with(context.active().setValue(key, true), assertCallsWork);
+});
+
+for (const hook of ["onStart", "onEnd"] as const) {
+  test(`calls work although a span processor throws in ${hook}`, async (t) => {
+    t.mock.method(processor, hook, () => assert.fail("the processor is broken"));
+    await assertCallsWork();
+  });
+}
+
+for (const id of ["0".repeat(32), "4BF92F3577B34DA6A3CE929D0E0E4736", "a3ce929d0e0e4736", ""]) {
+  test(`calls work although the program's trace ids are "${id}"`, async (t) => {
+    t.mock.method(idGenerator, "generateTraceId", () => id);
+    await assertCallsWork();
+  });
+}
