@@ -46,10 +46,7 @@ export class Finder {
   }
 
   async find(search: Search): Promise<Found> {
-    if (search.shortcuts?.tables) {
-      const tables = await this.#tables().catch(passOverOldNodes);
-      return { rows: [], cursor: null, ...(tables && { tables }) };
-    }
+    if (search.shortcuts?.tables) return { rows: [], cursor: null, tables: await this.#tables() };
     const found = (await this.#byKey(search)) ?? (await this.#byIndex(search));
     const [row, joins = []] = [found.rows[0], search.shortcuts?.joins];
     if (found.rows.length !== 1 || joins.length === 0) return found;
@@ -63,8 +60,7 @@ export class Finder {
     const tables: Sample[] = [];
     for (let lt = "\u{10FFFF}"; ;) {
       const options = { order: "created", descending: true, limit: 1 } as const;
-      const where = refusedByOldNodes({ created: { lt } });
-      const [match] = (await this.#ctx.find(this.#rows, where, options).page()).items;
+      const [match] = (await this.#ctx.find(this.#rows, { created: { lt } }, options).page()).items;
       if (match === undefined) return tables;
       const model = match.values.created!.replace(/\t[^\t]*$/, "");
       const row = await this.#ctx.get(this.#rows, match.key).read([]);
@@ -93,12 +89,9 @@ export class Finder {
     return found;
   }
 
-  async #byIndex(search: Search): Promise<Found> {
-    const { shortcuts, cursor } = search;
-    // Terms cannot go on from a cursor that has an order.
-    if (cursor !== null && shortcuts?.order) return this.#byMarks(search);
-    const found = shortcuts && (await this.#byMarks(search).catch(passOverOldNodes));
-    return found ?? this.#page(search, candidatesOf(search), { limit: pageRowsMax });
+  #byIndex(search: Search): Promise<Found> {
+    if (search.shortcuts) return this.#byMarks(search);
+    return this.#page(search, candidatesOf(search), { limit: pageRowsMax });
   }
 
   async #byMarks(search: Search): Promise<Found> {
@@ -124,7 +117,7 @@ export class Finder {
 
   async #page({ where, cursor }: Search, candidates: Candidates, options: object): Promise<Found> {
     const page = await this.#ctx
-      .find(this.#rows, refusedByOldNodes(candidates), options)
+      .find(this.#rows, candidates, options)
       .page({ query: "read", input: where, cursor });
     this.#checkWhole(page);
     const rows = page.items.map(({ result }) => result).filter((row) => row !== null);
@@ -132,7 +125,7 @@ export class Finder {
   }
 
   async #count(where: Candidates): Promise<number> {
-    const total = await this.#ctx.total(this.#rows, { where: refusedByOldNodes(where) });
+    const total = await this.#ctx.total(this.#rows, { where });
     this.#checkWhole(total);
     return total.count;
   }
@@ -147,25 +140,4 @@ function narrowed(search: Search, { wanted, isExact }: Marked): Candidates | und
   const { term } = candidatesOf(search);
   const terms = term === search.table.model ? undefined : { term };
   return wanted ? { mark: wanted, ...(!isExact && terms) } : terms;
-}
-
-/**
- * A search would wait for a node of 0.6.0, which has neither marks nor times of creation. With an empty
- * `notIn`, which changes no result, that node refuses it at once.
- */
-function refusedByOldNodes(where: Candidates): Candidates {
-  const { mark, created } = where;
-  if (created) return { ...where, created: { ...created, notIn: [] } };
-  if (mark === undefined) return where;
-  // Beside a bare `all`, the `notIn` would be a further condition.
-  const { all = [], ...others } = mark;
-  const same = Object.keys(others).length > 0 ? mark : { all: all.slice(1), in: all.slice(0, 1) };
-  return { ...where, mark: { ...same, notIn: [] } };
-}
-
-/** The second code comes from a node of 0.6.0 to which these functions were deployed. */
-function passOverOldNodes(error: unknown): undefined {
-  const { code } = error as { code?: unknown };
-  if (code !== "failed_precondition" && code !== "invalid_argument") throw error;
-  return undefined;
 }

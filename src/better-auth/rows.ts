@@ -65,7 +65,7 @@ export type Search = {
   readonly table: Table;
   readonly where: readonly Condition[];
   readonly cursor: string | null;
-  /** A transaction has none, so that nodes of any version find the same rows when it commits. */
+  /** A transaction has none, so that functions of any version find the same rows when it commits. */
   readonly shortcuts?: Shortcuts;
 };
 
@@ -83,7 +83,7 @@ export type Shortcuts = {
   readonly count?: true;
   /** Asks for the related rows of other tables, if the search finds exactly one row. */
   readonly joins?: readonly Join[];
-  /** Asks which tables have rows. A query of its own would wait for nodes that lack it. */
+  /** Asks which tables have rows. A query of its own would fail with functions that lack it. */
   readonly tables?: true;
 };
 
