@@ -67,7 +67,8 @@ export class Writes {
     const parents: Search[] = [];
     for (const { table, field, target, to } of this.#schema.references) {
       const value = table.model === model ? (fields[field] ?? null) : null;
-      if (value === null) continue;
+      // A row that refers to itself needs no other.
+      if (value === null || (target === model && fields[to] === value)) continue;
       const parent = { table: this.#schema.model(target).table, where: [equals(to, value)] };
       if (!(await this.#hasExpired(parent, to, value))) parents.push({ ...parent, cursor: null });
     }

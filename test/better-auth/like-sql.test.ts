@@ -116,6 +116,17 @@ test("a reference that dangles already can be passed on, but no new one made", a
   });
 });
 
+test("a new row may refer to itself", async (t) => {
+  const schema = { link: refers("link", "cascade") };
+  const { adapter, counts } = await open(t, { plugins: [{ id: "links", schema }] });
+  const add = (id: string, to: string) =>
+    adapter.create({ model: "link", data: { id, to }, forceAllowId: true });
+  await add("a", "a");
+  await assert.rejects(add("b", "c"), { code: "failed_precondition" });
+  await adapter.deleteMany({ model: "link", where: [] });
+  assert.deepEqual(await counts("link"), [0]);
+});
+
 test("other names never hide users silently", async (t) => {
   const { cluster, signUp } = await open(t, {
     user: { modelName: "people", fields: { name: "title" } },
