@@ -3,24 +3,15 @@
  * all answers: `node --import tsx test/better-auth/beside-postgres/compare.ts`.
  */
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
-import path from "node:path";
-import { pathToFileURL } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { betterAuth, type BetterAuthOptions } from "better-auth";
 import { getAuthTables } from "better-auth/db";
 import { getMigrations } from "better-auth/db/migration";
-import {
-  authFunctions,
-  authServer,
-  latticeworkAdapter,
-  type AuthHost,
-} from "latticework/better-auth";
+import { authFunctions, authServer, latticeworkAdapter } from "latticework/better-auth";
 import { httpClient } from "latticework/http";
 import { startNode, type Node } from "latticework/node";
 import { addressOf, connectPostgres, startPostgres } from "../../../bench/peers/postgres-server.ts";
-import { repositoryRoot } from "../../../scripts/checks/source-files.ts";
-import { readSnippets } from "../../support/read-snippets.ts";
+import { loadCopyUsers } from "../manual.ts";
 import { differences, runSteps } from "./steps.ts";
 
 const postgres = await startPostgres();
@@ -54,14 +45,9 @@ async function startNodes() {
 
 /** Runs the manual's program twice, as after an interruption. All tables must then be equal. */
 async function checkCopy(options: BetterAuthOptions): Promise<void> {
-  const snippets = readSnippets(path.join(repositoryRoot, "docs/better-auth.md"));
-  const file = path.join(repositoryRoot, "test/better-auth/beside-postgres/copy-users.tmp.ts");
-  writeFileSync(file, snippets.find(({ name }) => name === "copy-users.ts")!.code);
-  const program = (await import(pathToFileURL(file).href).finally(() => rmSync(file))) as {
-    copyUsers(options: BetterAuthOptions, client: AuthHost): Promise<void>;
-  };
+  const copyUsers = await loadCopyUsers();
   const client = await startNodes();
-  for (const _ of [1, 2]) await program.copyUsers(options, client);
+  for (const _ of [1, 2]) await copyUsers(options, client);
   const adapters = [
     (await betterAuth(options).$context).adapter,
     latticeworkAdapter(client)(options),
