@@ -6,6 +6,7 @@ import {
   joinedSearch,
   keyOf,
   pageRowsMax,
+  sampleCountMax,
   type Condition,
   type Field,
   type Found,
@@ -46,7 +47,8 @@ export class Finder {
   }
 
   async find(search: Search): Promise<Found> {
-    if (search.shortcuts?.tables) return { rows: [], cursor: null, tables: await this.#tables() };
+    const names = search.shortcuts?.tables;
+    if (names) return { rows: [], cursor: null, tables: await this.#tables(names) };
     const found = (await this.#byKey(search)) ?? (await this.#byIndex(search));
     const [row, joins = []] = [found.rows[0], search.shortcuts?.joins];
     if (found.rows.length !== 1 || joins.length === 0) return found;
@@ -56,16 +58,30 @@ export class Finder {
     return JSON.stringify(whole).length > joinedCharactersMax ? found : whole;
   }
 
-  async #tables(): Promise<Sample[]> {
+  async #tables(names: readonly string[] | true): Promise<Sample[]> {
     const tables: Sample[] = [];
-    for (let lt = "\u{10FFFF}"; ;) {
-      const options = { order: "created", descending: true, limit: 1 } as const;
-      const [match] = (await this.#ctx.find(this.#rows, { created: { lt } }, options).page()).items;
-      if (match === undefined) return tables;
+    let lt = "\u{10FFFF}";
+    while (names === true || tables.length < sampleCountMax) {
+      const sample = await this.#lastIn({ lt });
+      if (sample === undefined) return tables;
+      tables.push(sample);
+      lt = creationsIn(sample.model).prefix;
+    }
+    const missing = names.filter((name) => !tables.some(({ model }) => model === name));
+    const others = await Promise.all(missing.map((name) => this.#lastIn(creationsIn(name))));
+    return [...tables, ...others.filter((sample) => sample !== undefined)];
+  }
+
+  /** Samples the last row in a range of the index `created`. */
+  async #lastIn(range: { lt: string } | { prefix: string }): Promise<Sample | undefined> {
+    const options = { order: "created", descending: true, limit: 1 } as const;
+    for (let created = range; ;) {
+      const [match] = (await this.#ctx.find(this.#rows, { created }, options).page()).items;
+      if (match === undefined) return undefined;
       const model = match.values.created!.replace(/\t[^\t]*$/, "");
       const row = await this.#ctx.get(this.#rows, match.key).read([]);
-      if (row) tables.push({ model, fields: Object.keys(row), isUser: match.values.user !== null });
-      lt = row ? creationsIn(model).prefix : match.values.created!;
+      if (row) return { model, fields: Object.keys(row), isUser: match.values.user !== null };
+      created = { ...range, lt: match.values.created! };
     }
   }
 

@@ -2,9 +2,13 @@
  * Rows are stored under the names of their table and fields, so other names in the options hide them.
  * SQL would complain of a missing table. Here, the web server compares its schema with the stored rows
  * once, before it acts on finding nothing. A lookup that finds its row never waits for this.
+ *
+ * A cluster may also hold a set of tables for each tenant. So users in a table of another name count as
+ * hidden only if that table belongs to this set: its name follows the same pattern, or the set has sessions
+ * or accounts but no users. A set whose names have all changed looks like a new one, and gets a warning.
  */
 import { LatticeError } from "latticework";
-import { equals, plainName, type Sample } from "./rows.ts";
+import { equals, plainName, sampleCountMax, type Sample } from "./rows.ts";
 import type { Model, Schema } from "./schema.ts";
 import type { Door } from "./store.ts";
 import { warn } from "./warn.ts";
@@ -33,39 +37,81 @@ export class Renames {
   }
 
   async #compare(): Promise<string | undefined> {
+    let changes = changesOf(this.#schema, await this.#samples());
+    // Tables are sampled one by one, so a rival's first sign-up may show its session but not its user.
+    if (changes.some(({ hidesUsers }) => hidesUsers))
+      changes = changesOf(this.#schema, await this.#samples());
+    for (const { why, hidesUsers } of changes) if (!hidesUsers) warn(why);
+    return changes.find(({ hidesUsers }) => hidesUsers)?.why;
+  }
+
+  async #samples(): Promise<readonly Sample[]> {
+    const { models } = this.#schema;
     // Functions of 0.6.0 ignore the shortcut, and find no row.
-    const [{ table }] = [...this.#schema.models.values()] as [Model];
-    const search = {
-      table,
-      where: [equals("id", "")],
-      cursor: null,
-      shortcuts: { tables: true },
-    } as const;
-    const { tables = [] } = await this.#door("tables").find(search);
-    const strangers = tables.filter(({ model }) => !this.#schema.models.has(model));
-    let hidden: string | undefined;
-    for (const [name, model] of this.#schema.models) {
-      const fields = tables.find((sample) => sample.model === name)?.fields;
-      const former = strangers.find((stranger) => isFormerTable(stranger, model))?.model;
-      const change = fields
-        ? renamedField(model, fields)
-        : former && `under the modelName "${former}", not "${name}"`;
-      if (change === undefined) continue;
-      const why = `Better Auth's ${model.key} rows are stored ${change}. ${advice}`;
-      if (model.key === "user" && !hasAddress(model, fields)) hidden = why;
-      else warn(why);
-    }
-    return hidden;
+    const [{ table }] = [...models.values()] as [Model];
+    const shortcuts = { tables: [...models.keys()] };
+    const search = { table, where: [equals("id", "")], cursor: null, shortcuts };
+    return (await this.#door("tables").find(search)).tables ?? [];
   }
 }
 
+interface NameChange {
+  readonly why: string;
+  readonly hidesUsers: boolean;
+}
+
 const advice = `Change the name back, or see "Change the schema" in docs/better-auth.md`;
+
+function changesOf({ models }: Schema, tables: readonly Sample[]): NameChange[] {
+  const modelOf = (key: string) => [...models.values()].find((model) => model.key === key);
+  const fieldsOf = (one?: Model) => tables.find(({ model }) => model === one?.table.model)?.fields;
+  const strangersLike = (one: Model): string[] =>
+    tables
+      .filter((sample) => !models.has(sample.model) && isLike(sample, one))
+      .map(({ model }) => model);
+  const [user, account] = [modelOf("user")!, modelOf("account")!];
+  const ownPatterns = [user, account].map(({ table, key }) => patternOf(table.model, key));
+  const [otherUsers, isPartial] = [strangersLike(user), tables.length >= sampleCountMax];
+  const hasOtherUsers = otherUsers.length > 0 || isPartial;
+  const hasRowsOfUsers = (fieldsOf(account) ?? fieldsOf(modelOf("session"))) !== undefined;
+
+  return [...models].flatMap(([name, model]): NameChange[] => {
+    const stored = (how: string, hidesUsers: boolean) => [
+      { why: `Better Auth's ${model.key} rows are stored ${how}. ${advice}`, hidesUsers },
+    ];
+    const under = (former: string) => `under the modelName "${former}", not "${name}"`;
+    const fields = fieldsOf(model);
+    if (fields) {
+      const how = renamedField(model, fields);
+      return how ? stored(how, model === user && !hasAddress(model, fields)) : [];
+    }
+    const strangers = strangersLike(model);
+    const former = strangers.find((one) => ownPatterns.includes(patternOf(one, model.key)));
+    if (former !== undefined) return stored(under(former), model === user);
+    if (!hasOtherUsers) return strangers.length > 0 ? stored(under(strangers[0]!), false) : [];
+    if (model !== user) return [];
+    if (!hasRowsOfUsers) return [{ why: secondSet(name), hidesUsers: false }];
+    const isKnown = otherUsers.length === 1 && !isPartial;
+    return stored(isKnown ? under(otherUsers[0]!) : `under another modelName, not "${name}"`, true);
+  });
+}
+
+function secondSet(name: string): string {
+  const why = `Better Auth's table "${name}" is empty, and another has users`;
+  return `${why}. That is fine for a second set of users. Otherwise: ${advice}`;
+}
+
+/** What the names of one set have in common. It is `north_*` for `north_user`, `north_Users` and `north_account`. */
+function patternOf(name: string, key: string): string {
+  const at = name.toLowerCase().lastIndexOf(key.toLowerCase());
+  return at < 0 ? name : `${name.slice(0, at)}*${name.slice(at + key.length).replace(/^s/, "")}`;
+}
 
 function hasAddress({ table }: Model, fields: readonly string[] = []): boolean {
   return fields.includes(table.profile![1]!);
 }
 
-function isFormerTable({ model: name, fields, isUser }: Sample, { key, columns }: Model): boolean {
+function isLike({ model: name, fields, isUser }: Sample, { key, columns }: Model): boolean {
   // A row of 0.6.0 does not say that it is a user's.
   if (key === "user" && (isUser || fields.some((field) => isAlike(field, "emailVerified"))))
     return true;

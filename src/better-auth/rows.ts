@@ -83,8 +83,11 @@ export type Shortcuts = {
   readonly count?: true;
   /** Asks for the related rows of other tables, if the search finds exactly one row. */
   readonly joins?: readonly Join[];
-  /** Asks which tables have rows. A query of its own would fail with functions that lack it. */
-  readonly tables?: true;
+  /**
+   * Asks which tables have rows: those named, and up to `sampleCountMax` of any name. Web servers of
+   * 0.7.0 send `true`, and need all. A query of its own would fail with functions that lack it.
+   */
+  readonly tables?: readonly string[] | true;
 };
 
 /** The oldest rows of a table whose field `to` has the value of another row's field `from`. */
@@ -118,6 +121,9 @@ export type Sample = {
   readonly fields: readonly string[];
   readonly isUser: boolean;
 };
+
+/** Each sample costs a search, and a cluster may hold the tables of thousands of tenants. */
+export const sampleCountMax = 64;
 
 /** The most rows in a page. A transaction may call ten times as many keys. */
 export const pageRowsMax = 1_000;
