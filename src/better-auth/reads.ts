@@ -108,6 +108,6 @@ async function windowIn(pages: AsyncIterable<Found> | Iterable<Found>, read: Rea
 function compare(a: unknown = null, b: unknown = null): number {
   if (a === null || b === null) return Number(a === null) - Number(b === null);
   if (typeof a === "string" && typeof b === "string") return compareTexts(a, b);
-  const isJson = [a, b].some((one) => typeof one === "object" && !(one instanceof Date));
+  const isJson = [a, b].some((one) => /string|object/.test(typeof one) && !(one instanceof Date));
   return isJson ? compareTexts(JSON.stringify(a), JSON.stringify(b)) : Number(a) - Number(b);
 }

@@ -176,6 +176,11 @@ export function equals(field: string, value: Field): Condition {
   return { field, operator: "eq", value, connector: "AND", mode: "sensitive" };
 }
 
+/** The name of the field that lists the dates in another field's JSON (`json-dates.ts`). */
+export function dateListName(field: string): string {
+  return `(dates) ${field}`;
+}
+
 /** The row after a change, or `null` if it is deleted. */
 export function changed(row: Row | null, change: Change): Row | null {
   if (change.type !== "update") return change.type === "create" ? change.row : null;
@@ -183,5 +188,10 @@ export function changed(row: Row | null, change: Change): Row | null {
   const sums = Object.entries(change.add).map(
     ([field, amount]) => [field, (sizeOf(whole[field] ?? 0) || 0) + amount] as const,
   );
-  return { ...whole, ...Object.fromEntries(sums), ...change.set };
+  // Older web servers send no date lists, and the dates of a field end with its value.
+  const lists = Object.keys(change.set)
+    .map(dateListName)
+    .filter((name) => name in whole);
+  const emptied = lists.map((name) => [name, null] as const);
+  return { ...whole, ...Object.fromEntries([...sums, ...emptied]), ...change.set };
 }

@@ -111,6 +111,7 @@ function columnOf(key: string, field: DBFieldAttribute): Column {
   return {
     key,
     type,
+    keepsDates: field.type === "json" && !isText,
     // SQL also demands a field that says nothing, but sites that began with 0.6.0 may never set it.
     refusesNull: required === true,
     isDemanded: required === true && onUpdate === undefined,

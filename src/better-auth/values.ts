@@ -1,11 +1,14 @@
 /** Converts between Better Auth's values and those that rows hold, by the types that PostgreSQL's columns would have. */
 import { LatticeError } from "latticework";
-import { sizeOf, textOf, type Condition, type Field, type Row } from "./rows.ts";
+import { dateListOf, parsedWithDates } from "./json-dates.ts";
+import { dateListName, sizeOf, textOf, type Condition, type Field, type Row } from "./rows.ts";
 
 export interface Column {
   /** The field's name in Better Auth, which the options may map to another. */
   readonly key: string;
   readonly type: "string" | "number" | "boolean" | "date" | "json";
+  /** Whether a `Date` within its JSON reads as one. In a list of texts or numbers, it does not. */
+  readonly keepsDates: boolean;
   readonly refusesNull: boolean;
   /** Whether a new row must have a value. */
   readonly isDemanded: boolean;
@@ -18,10 +21,16 @@ export type Columns = ReadonlyMap<string, Column>;
 
 /** @throws LatticeError `invalid_argument` for a value that its column cannot hold */
 export function rowOf(columns: Columns, fields: unknown = {}): Row {
-  const entries = Object.entries(fields as object).map(([name, value]): [string, Field] => {
+  const entries = Object.entries(fields as object).flatMap(([name, value]): [string, Field][] => {
     const column = columns.get(name)!;
     if (value === null && column.refusesNull) throw invalid(`${name} is required`);
-    return [name, checked(column, value)];
+    const field = checked(column, value);
+    if (!column.keepsDates) return [[name, field]];
+    // An empty list is written too, since older functions would keep the former one.
+    return [
+      [name, field],
+      [dateListName(name), dateListOf(value, field)],
+    ];
   });
   return Object.fromEntries(entries);
 }
@@ -39,9 +48,10 @@ export function newRowOf(columns: Columns, fields: object): Row {
 /** Gives Better Auth every field of a row. Web servers of 0.6.0 store any value, and one that does not fit reads as `null`. */
 export function recordOf(columns: Columns, row: Row): Record<string, unknown> {
   const record: Record<string, unknown> = {};
-  for (const [name, { type, fallback }] of columns) {
+  for (const [name, { type, keepsDates, fallback }] of columns) {
     const stored = row[name] === undefined ? fallback : row[name];
-    const value = stored === null ? undefined : readers[type](stored);
+    const dated = keepsDates ? parsedWithDates(stored, row[dateListName(name)]) : undefined;
+    const value = dated ?? (stored === null ? undefined : readers[type](stored));
     record[name] = value ?? null;
   }
   return record;

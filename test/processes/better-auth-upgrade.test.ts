@@ -12,6 +12,8 @@ import { buildRelease, lastRelease, releases } from "../support/last-release.ts"
 import { requires } from "../support/requires.ts";
 
 const password = "long enough";
+/** The commit of 0.7.0, which reads every `Date` in JSON as a text. */
+const beforeJsonDates = "a6c5568e";
 const today = { ...adapter, startNode };
 type Version = typeof today;
 
@@ -30,6 +32,7 @@ const siteOf = (version: Version, { address }: { readonly address: string }) =>
     database: version.latticeworkAdapter(httpClient({ nodes: [address] })),
     advanced: { database: { joins: true } },
     plugins: [admin()],
+    user: { additionalFields: { plan: { type: "json", required: false } } },
     emailAndPassword: {
       enabled: true,
       password: {
@@ -107,5 +110,49 @@ test(
     const { oldest, start, visit } = await openCluster(t);
     for (const _ of [1, 2]) await start(today, oldest.authFunctions);
     await visit();
+  },
+);
+
+test(
+  "older web servers read a row with dates in JSON, and leave no stale ones",
+  requires("history"),
+  async (t) => {
+    const older = await load(beforeJsonDates);
+    const [at, later] = [new Date(0), new Date(1)];
+    for (const functions of [older.authFunctions, today.authFunctions]) {
+      const { oldest, nodes, start } = await openCluster(t);
+      await start(today, functions);
+      const adapterOf = async (version: Version) =>
+        (await siteOf(version, nodes[0]!).$context).adapter;
+      const [first, second, own] = [
+        await adapterOf(oldest),
+        await adapterOf(older),
+        await adapterOf(today),
+      ];
+      const ann = { model: "user", where: [{ field: "email", value: "ann@a" }] };
+      const read = async (one: typeof own, where = ann.where) =>
+        (await one.findOne<{ plan: unknown }>({ ...ann, where }))?.plan;
+      const write = (one: typeof own, plan: unknown) => one.update({ ...ann, update: { plan } });
+      await own.create({ ...ann, data: { name: "ann", email: "ann@a", plan: { at } } });
+
+      const byPlan = [{ field: "plan", value: JSON.stringify({ at }) }];
+      assert.deepEqual(await read(second, byPlan), { at: at.toISOString() });
+      assert.deepEqual(await read(first), { at });
+      await second.transaction((inner) => inner.update({ ...ann, update: { name: "Ann" } }));
+      assert.deepEqual(await read(own), { at });
+
+      const rewrites = [
+        [first, later],
+        [second, later],
+        [own, at],
+      ] as [typeof own, Date][];
+      // If the functions are older too, writing the very same JSON changes nothing.
+      if (functions === today.authFunctions) rewrites.push([first, at], [second, at]);
+      for (const [writer, time] of rewrites) {
+        await write(own, { at });
+        await write(writer, { at: time.toISOString() });
+        assert.deepEqual(await read(own), { at: time.toISOString() });
+      }
+    }
   },
 );
