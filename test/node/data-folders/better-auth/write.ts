@@ -1,6 +1,6 @@
 /**
  * Writes Better Auth's rows as a data folder, a bucket, a backup and an export:
- * `node --import tsx test/node/data-folders/better-auth/write.ts 0.7.0`. A sample that a release wrote is never
+ * `node --import tsx test/node/data-folders/better-auth/write.ts 0.8.0`. A sample that a release wrote is never
  * written again.
  */
 import assert from "node:assert/strict";
@@ -10,6 +10,7 @@ import { pathToFileURL } from "node:url";
 import { startNode } from "latticework/node";
 import { runCli } from "../../../cli/cli-process.ts";
 import { pickPorts } from "../../../support/pick-ports.ts";
+import { adapterWithPlans, plan } from "./plan.ts";
 import { ann, authOn, nodeOptions, type Visit } from "./site.ts";
 
 const folder = path.join(import.meta.dirname, process.argv[2]!);
@@ -29,6 +30,8 @@ let resetToken = "";
 const { api } = authOn(node, (token) => (resetToken = token));
 const { headers, response } = await api.signUpEmail({ body: ann, returnHeaders: true });
 await api.requestPasswordReset({ body: { email: ann.email } });
+const where = [{ field: "id", value: response.user.id }];
+await adapterWithPlans(node).update({ model: "user", where, update: { plan } });
 const [cookie = ""] = headers.getSetCookie()[0]!.split(";");
 
 for (const words of [
