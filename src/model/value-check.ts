@@ -20,6 +20,10 @@ export interface ValueBounds {
   readonly nodesMax: number;
 }
 
+/** What to use for a `Date`. A search or a range finds nothing in the form that is not stored. */
+export const dateAdvice =
+  "date.getTime() if your times are stored as numbers, or date.toISOString() if they are strings";
+
 const unawaited = "a Promise is not a value; await it first";
 const valueBounds: ValueBounds = { depthMax: maxValueDepth, nodesMax: limits.valueNodesMax };
 
@@ -181,7 +185,7 @@ function isOrdinary(walk: Walk, record: object): boolean {
 }
 
 function adviceFor(name: string): string {
-  if (name === "Date") return "send toISOString()";
+  if (name === "Date") return `send ${dateAdvice}`;
   if (name === "Set") return "send an array";
   if (name === "Map") return "send a plain object";
   if (name.endsWith("Array") || name === "ArrayBuffer") return "send a Uint8Array";

@@ -66,6 +66,14 @@ test("refuses what has a class of its own", () => {
   }
 });
 
+test("the advice for a Date names both forms of a time, and when each is right", () => {
+  refused(
+    new Date(0),
+    "invalid_argument",
+    /getTime\(\) if .* numbers, or date\.toISOString\(\) if .* strings/,
+  );
+});
+
 test("takes keys that JavaScript has a meaning for as keys, also where it copies", () => {
   for (const text of [
     '{"a":{"__proto__":{"polluted":1},"constructor":{"prototype":2},"toString":3,"":4}}',

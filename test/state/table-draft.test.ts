@@ -110,7 +110,7 @@ test("ordinary mistakes are refused with advice that every caller sees", () => {
   const draft = draftOf(commit(Entity.create("f/k"), ({ rows }) => rows.set([1, "a"], 1)));
   const { rows } = draft.live;
   const mistakes: [() => unknown, RegExp][] = [
-    [() => rows.set([new Date()] as never, 1), /^rows: .*date\.getTime/],
+    [() => rows.set([new Date()] as never, 1), /^rows: .*date\.getTime.*date\.toISOString/],
     [() => (rows.set as (...words: unknown[]) => void)("a", 3, {}), /set\(\[a, b\], value\)/],
     [() => rows.set(NaN, 1), /^rows: .*got NaN/],
     [() => rows.get({} as never), /^rows: .*got an object/],

@@ -11,6 +11,7 @@ import type { RowKey } from "../../definition/table.ts";
 import { DataError } from "../../model/data-error.ts";
 import { unpairedSurrogateAt } from "../../model/names.ts";
 import { typeOf } from "../../model/shown.ts";
+import { dateAdvice } from "../../model/value-check.ts";
 
 /** The size limit of a row key. Strings count as UTF-8, and numbers as eight bytes. */
 export const rowKeyBytesMax = 512;
@@ -88,7 +89,7 @@ function described(item: unknown): string {
   if (typeof item === "number") return String(item);
   if (Array.isArray(item)) return "an array inside an array";
   const isDate = Object.prototype.toString.call(item) === "[object Date]";
-  return isDate ? "a Date: use date.getTime()" : typeOf(item);
+  return isDate ? `a Date: use ${dateAdvice}` : typeOf(item);
 }
 
 function encodeNumber(number: number): string {
