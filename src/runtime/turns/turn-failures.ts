@@ -3,7 +3,7 @@
  * effect, and what to do.
  */
 import { isError } from "../../model/any-realm.ts";
-import { DataError } from "../../model/data-error.ts";
+import type { DataError } from "../../model/data-error.ts";
 import {
   afterEffects,
   LatticeError,
@@ -270,25 +270,35 @@ export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean)
   const message = exposeErrors
     ? `${what} threw: ${messageOf(thrown)}`
     : `${what} failed; the log of its node says why (exposeErrors tells callers)`;
-  const advice = refusalCodes.some((refusal) => refusal === codeOf(thrown))
-    ? "; an uncaught refusal stays private: to pass it on, catch it and call ctx.fail"
-    : "";
+  // Another key's mistakes arrive as `invalid_argument` too, and only the log shows which it was.
+  const code = refusalOfOther(turn, thrown);
+  const advice =
+    code !== undefined && code !== "invalid_argument" && code !== "too_large"
+      ? "; an uncaught refusal stays private: to pass it on, catch it and call ctx.fail"
+      : "";
   return turnError(turn, "handler_error", message + advice, exposeErrors ? { cause: thrown } : {});
 }
 
 /** Returns the log message for an exception thrown by a handler. */
-export function logMessageOf(thrown: unknown): string {
+export function logMessageOf(turn: Turn, thrown: unknown): string {
   const message = "a handler or query failed";
-  const code = DataError.is(thrown) ? undefined : codeOf(thrown);
-  if (code !== "too_large" && !refusalCodes.some((refusal) => refusal === code)) return message;
+  const code = refusalOfOther(turn, thrown);
+  if (code === undefined) return message;
   const passed = code === "too_large" ? '"invalid_argument"' : "error.code";
   const advice = `catch the error and call ctx.fail(${passed}, error.message, error.data)`;
-  return `${message} with ${code!}, which its caller sees as handler_error; to pass it on, ${advice}`;
+  return `${message} with ${code}, which its caller sees as handler_error; to pass it on, ${advice}`;
 }
 
-function codeOf(thrown: unknown): ErrorCode | undefined {
+/**
+ * Returns the code with which a key has refused one of the turn's calls, if that is what was thrown.
+ * A misuse of `ctx` has the same codes, but names no key, or names the turn's own call.
+ */
+function refusalOfOther(turn: Turn, thrown: unknown): ErrorCode | undefined {
   try {
-    return thrown instanceof LatticeError ? thrown.code : undefined;
+    if (!(thrown instanceof LatticeError)) return undefined;
+    const { code, key, call } = thrown;
+    const isRefusal = code === "too_large" || refusalCodes.some((refusal) => refusal === code);
+    return isRefusal && key !== undefined && call !== turn.callId ? code : undefined;
   } catch {
     // Looking at what user code threw may throw again.
     return undefined;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { crdt, defineFunction, LatticeError } from "latticework";
+import { crdt, defineFunction, LatticeError, type HandlerContext, type Shape } from "latticework";
 import { connect } from "latticework/client";
 import { startNode, type Logger } from "latticework/node";
 import { checkNodeOptions } from "../../../src/node/options.ts";
@@ -36,8 +36,16 @@ const vault = defineFunction({
     refuse(ctx) {
       return ctx.fail("permission_denied", "not for you");
     },
+    async readInVain(ctx): Promise<void> {
+      await ctx.queryMany(vault, ["inner"], "hide");
+    },
+    spoil: (ctx) => ctx.state.opened.add(NaN),
   },
   queries: {
+    hide: (ctx) => ctx.fail("not_found", "not for you"),
+    async peek(ctx): Promise<void> {
+      await loose(ctx.get(vault, "inner"))["unlock"]!();
+    },
     look() {
       throw new TypeError("the password is 1234");
     },
@@ -45,7 +53,7 @@ const vault = defineFunction({
 });
 const functions = { vault };
 
-type Failing = "unlock" | "ask" | "askInVain" | "look" | "refuse";
+type Failing = "unlock" | "ask" | "askInVain" | "readInVain" | "look" | "refuse";
 
 /** A logger that keeps what it is told. */
 function keptLog(): { readonly logger: Logger; readonly logged: readonly string[] } {
@@ -105,6 +113,45 @@ test("an uncaught refusal of a nested call keeps its reason private, and names t
   assert.match(error.message, /catch it and call ctx\.fail/);
   assert.doesNotMatch(inspect(error, { depth: 8 }), /not for you|permission_denied/);
   assert.doesNotMatch((await failure("unlock")).error.message, /ctx\.fail/);
+});
+
+const missing = defineFunction({ handlers: { run: () => undefined } });
+type Loose = Record<string, (...input: unknown[]) => Promise<unknown>>;
+const loose = (value: unknown) => value as Loose;
+const mistakes: Record<string, (ctx: HandlerContext<Shape>) => unknown> = {
+  "a call to a handler that does not exist": (ctx) => loose(ctx.get(vault, "a"))["open"]!(),
+  "a call to a function that no node has": (ctx) => ctx.get(missing, "a").run(),
+  "a call to a query that calls a handler": (ctx) => ctx.get(vault, "a").peek(),
+  "a call to a handler that misuses its state": (ctx) => ctx.get(vault, "a").spoil(),
+  "a send to a query": (ctx) => loose(ctx.send(vault, "a"))["look"]!(),
+  "an invalid argument of ctx": (ctx) => loose(ctx)["afterCommit"]!("later"),
+  "a code that ctx.fail does not take": (ctx) => loose(ctx)["fail"]!("internal"),
+};
+
+for (const [name, run] of Object.entries(mistakes)) {
+  test(`${name} is not called a refusal to pass on`, async () => {
+    const { logger, logged } = keptLog();
+    const clumsy = defineFunction({
+      state: { count: crdt.counter() },
+      handlers: {
+        async run(ctx) {
+          await run(ctx);
+        },
+      },
+    });
+    const options = { functions: { vault, clumsy }, listen: { port: 0 }, logger };
+    await using node = await startNode(options);
+    await assert.rejects(node.get("clumsy", "a").run(), {
+      code: "handler_error",
+      message: /\(exposeErrors tells callers\)$/,
+    });
+    // The log cannot tell another key's mistake from its refusal, but shows the error.
+    if (!/ that (calls|misuses)/.test(name)) assert.doesNotMatch(logged.join(), /to pass it on/);
+  });
+}
+
+test("the refusal of a query of many keys gets the hint too", async () => {
+  assert.match((await failure("readInVain")).error.message, /catch it and call ctx\.fail/);
 });
 
 test("a handler that asks learns no more than any caller of what the other one threw", async () => {
