@@ -8,6 +8,7 @@ import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { ReadTag } from "../watch/tracking/requests.ts";
 import { Backlog } from "./ahead/backlog.ts";
+import { CatchUp } from "./ahead/catch-up.ts";
 import type { Standby } from "./ahead/standby.ts";
 import type { Twin } from "./ahead/twin.ts";
 import type { Excerpts } from "./excerpts.ts";
@@ -57,7 +58,10 @@ export interface IndexHost {
 
 export class FunctionIndex implements IndexCode {
   registered: RegisteredFunction;
-  twins: readonly Twin[] = [];
+  twin: Twin | undefined;
+  /** Is present unless this is the index of the running release. */
+  catchingUp: CatchUp | undefined;
+  workedMs = 0;
   /** Whether rows are kept for the partitions that this node may take over. A change needs a `review`. */
   hasStandby = false;
   /** Is false for the index of a replaced release, which may well fail on what the new one writes. */
@@ -66,7 +70,7 @@ export class FunctionIndex implements IndexCode {
   readonly tracked: TrackedSearches;
   readonly queue: IndexWork;
   readonly backlog = new Backlog();
-  /** How many steps the passes through whole partitions have taken, and how long. */
+  /** How many steps the builds have taken, and how long. */
   readonly passed = { count: 0, ms: 0 };
   readonly #runtime: Runtime;
   readonly #host: IndexHost;
@@ -100,6 +104,15 @@ export class FunctionIndex implements IndexCode {
     this.#host = host;
     this.queue = new IndexWork({ onWork: () => host.onWork(this), onHeld: () => host.onHeld() });
     this.tracked = new TrackedSearches(runtime, this);
+  }
+
+  get isRunning(): boolean {
+    return this.catchingUp === undefined;
+  }
+
+  /** Whether keys of the partitions that this node leads are due to be indexed. */
+  get isBusy(): boolean {
+    return this.queue.led.size > 0;
   }
 
   get nextExpiryAt(): number {
@@ -165,22 +178,43 @@ export class FunctionIndex implements IndexCode {
     this.queue.clear();
   }
 
-  /** Sets the code of other releases that is compared with the rows. */
-  setTwins(twins: readonly Twin[]): void {
-    this.twins = twins;
+  /** Makes this the index of a release that is not running, which has yet to catch up. */
+  setAside(): void {
+    this.catchingUp = new CatchUp(this);
+  }
+
+  /** Makes this the index of the running release. */
+  run(): void {
+    this.catchingUp = undefined;
+    this.logsFailures = true;
+    this.admitChanges();
+  }
+
+  /** Makes the deferred changes due, in the partitions of one side or of both. */
+  admitChanges(side?: Side): void {
     for (const index of this.#kept.values()) {
-      index.twinsChanged();
-      this.queue.file(index);
+      if (side !== undefined && index.side !== side) continue;
+      index.admitChanges();
+      if (!index.isCurrent) this.queue.file(index);
     }
   }
 
-  /** Exchanges the running code with that of the only twin. */
-  swapWith(twin: Twin): void {
-    [this.registered, twin.registered] = [twin.registered, this.registered];
-    for (const [partition, index] of [...this.#kept])
-      if (index.progress(twin) < 1) this.#reset(partition);
-    for (const name of twin.differing)
+  /** Exchanges the running code with that of an index that is its twin, and marks the rows that may differ. */
+  swapWith(other: FunctionIndex): void {
+    [this.registered, other.registered] = [other.registered, this.registered];
+    for (const partition of [...this.#kept.keys()]) {
+      const compared = other.#kept.get(partition);
+      if (compared?.isBuilt !== true) this.#reset(partition);
+      else for (const name of compared.changedNames) this.changed(partition, name);
+    }
+    for (const name of other.twin!.differing)
       this.changed(this.#runtime.partitions.partitionOf(name), name);
+  }
+
+  /** Returns what is stored for a key, unless that is missing or outdated. */
+  currentRow(partition: PartitionId, key: string): Computed | undefined {
+    const isCurrent = this.#kept.get(partition)?.hasIndexed(`${this.registered.name}/${key}`);
+    return isCurrent === true ? this.rows.get(key) : undefined;
   }
 
   /** Whether one of these partitions could be searched, once its build has ended. Hurries them. */
@@ -203,17 +237,16 @@ export class FunctionIndex implements IndexCode {
   }
 
   /** Returns `PartitionIndex.progress` for each partition of a side that has keys. */
-  progress(side: Side, twin?: Twin): number[] {
+  progress(side: Side): number[] {
     return this.partitionsOn(side)
       .filter((partition) => (this.#runtime.partitions.replica(partition)?.entityCount ?? 0) > 0)
-      .map((partition) => this.#kept.get(partition)?.progress(twin) ?? 0);
+      .map((partition) => this.#kept.get(partition)?.progress ?? 0);
   }
 
   /** Marks an entity for reindexing. This runs inside replication. */
   changed(partition: PartitionId, name: EntityName): void {
     const index = this.#kept.get(partition);
-    if (index === undefined) return;
-    index.changed(name);
+    if (index?.changed(name) !== true) return;
     if (index.side === "led") this.tracked.changed();
     this.queue.changed(index);
   }
@@ -223,15 +256,9 @@ export class FunctionIndex implements IndexCode {
     this.#kept.get(partition)?.packed(entity, this.#runtime.expiryNow());
   }
 
-  /** Marks the keys that could not be indexed for another try. */
-  retryFailed(): void {
-    for (const { partition, key } of this.rows.failedKeys())
-      this.changed(partition, `${this.registered.name}/${key}`);
-  }
-
   /** Does the background work for about `most` keys, and returns for how many it did. */
   work(most: number): number {
-    if (this.#isClosed) return 0;
+    if (this.#isClosed || this.twin?.hasDiverged === true) return 0;
     const now = this.#runtime.expiryNow();
     const hasExpired = this.#noteExpired(now);
     const [awaited] = this.#awaited;
@@ -394,9 +421,11 @@ export class FunctionIndex implements IndexCode {
     const { clock } = this.#runtime.platform;
     const [beganAt, { isPassing }] = [clock.now(), index];
     const count = index.update(now, most, () => clock.now() < beganAt + sliceMs);
-    if (isPassing) {
+    const workedMs = clock.now() - beganAt;
+    this.workedMs += workedMs;
+    if (isPassing || this.catchingUp?.hasSwept === false) {
       this.passed.count += count;
-      this.passed.ms += clock.now() - beganAt;
+      this.passed.ms += workedMs;
       this.#noteBuilding(index.partition);
     }
     this.queue.visited(index);

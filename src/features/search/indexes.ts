@@ -66,7 +66,9 @@ export class Indexes implements IndexHost {
     this.#due = new PacedScan(timers, pace, this.#update);
     this.#awaited = new AwaitedBuilds(runtime);
     runtime.registry.userCode.onRelease.push(() => {
-      for (const index of this.all) index.retryFailed();
+      for (const { rows, registered } of this.all)
+        for (const { partition, key } of rows.failedKeys())
+          this.changed(partition, `${registered.name}/${key}`);
     });
     this.#releases.switch();
   }
@@ -144,7 +146,10 @@ export class Indexes implements IndexHost {
     this.#releases.look();
     this.#admitStandbys();
     const epoch = this.standby.epochNow() + this.#clockSetCount;
-    for (const index of this.all) index.reviewAll(epoch);
+    for (const index of this.all) {
+      index.reviewAll(epoch);
+      index.catchingUp?.look(this.#runtime.platform.clock.now());
+    }
     this.#lookLater();
   }
 
@@ -217,7 +222,8 @@ export class Indexes implements IndexHost {
       if (hasStandby && givesWay) this.#droppedBytes.set(name, standby.rowBytes);
       if (keeps && !hasStandby) {
         // A node is the heir of about as many keys as it leads.
-        const bytes = indexes.length * Math.max(led.rowBytes, this.#droppedBytes.get(name) ?? 0);
+        const tableCount = indexes.filter(({ twin }) => twin === undefined).length;
+        const bytes = tableCount * Math.max(led.rowBytes, this.#droppedBytes.get(name) ?? 0);
         keeps = hasRoom(this.#runtime, admittedBytes + bytes);
         if (keeps) admittedBytes += bytes;
       }

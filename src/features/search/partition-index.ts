@@ -16,10 +16,13 @@ import type { Entity } from "../../state/entity.ts";
 /** Decoding this many bytes of a packed key takes about as long as indexing a key. */
 const bytesPerKey = 512;
 
-/** The code that computes the rows, and that of other releases which is compared with it. */
+/** What a partition's index needs to know of its release. */
 export interface IndexCode {
   readonly registered: RegisteredFunction;
-  readonly twins: readonly Twin[];
+  /** Whether this is the running release. The changes of any other wait for `admitChanges`. */
+  readonly isRunning: boolean;
+  /** Is present if values are not stored, but compared with those of the running release. */
+  readonly twin: Twin | undefined;
 }
 
 interface IndexTarget {
@@ -34,13 +37,9 @@ interface IndexTarget {
   store(key: string, computed: Computed): void;
 }
 
-/**
- * A pass lists the function's keys, reads their excerpts, and then the keys that had none. The first
- * one builds the rows. Later ones only compare them with new twins.
- */
+/** A pass builds the index: it lists the function's keys, reads their excerpts, and then the keys that had none. */
 interface Pass {
   readonly round: number;
-  readonly twins: readonly Twin[];
   names?: Iterator<EntityName>;
   /** The listed keys that the pass has yet to visit. */
   readonly left: Set<EntityName>;
@@ -56,16 +55,17 @@ export class PartitionIndex {
   /** Tells partitions apart in `IndexTarget.expiring`. */
   readonly key: string;
   side: Side = "led";
-  isBuilt = false;
   readonly #replica: Replica<Entity>;
   readonly #contents: object | undefined;
   readonly #target: IndexTarget;
   /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
   #pass: Pass | undefined;
-  readonly #compared = new WeakSet<Twin>();
+  #isBuilt = false;
   /** The keys to index again, each with the round of its last change, and in that order. */
   readonly #stale = new Map<EntityName, number>();
+  /** The changed keys that are not in `#stale` yet, because this release is not running. */
+  readonly #deferred = new Set<EntityName>();
   readonly #expiring = new Map<EntityName, number>();
   /** The names of `#expiring` by their time, except those that are marked as expired. */
   readonly #byExpiry = new SortedList<{ readonly key: EntityName }>();
@@ -79,7 +79,12 @@ export class PartitionIndex {
     this.#contents = replica.contents;
     this.#target = target;
     this.#start = `${target.code.registered.name}/`;
-    this.#pass = this.#newPass();
+    const excerpts = target.excerpts.of(target.partition, this.#start);
+    this.#pass = { round: target.standby.round, left: new Set(), visitCount: 0, excerpts };
+  }
+
+  get isBuilt(): boolean {
+    return this.#isBuilt;
   }
 
   get partition(): PartitionId {
@@ -117,26 +122,38 @@ export class PartitionIndex {
     return isSame && this.#expiredUpTo <= now;
   }
 
-  /** How much of the build, or of the comparison with a twin, is done: from 0, and 1 only at the end. */
-  progress(twin?: Twin): number {
-    if (twin === undefined ? this.isBuilt : this.#compared.has(twin)) return 1;
+  /** How much of the build is done: from 0, and 1 only at the end. */
+  get progress(): number {
     const pass = this.#pass;
-    if (pass === undefined || (twin !== undefined && !pass.twins.includes(twin))) return 0;
+    if (pass === undefined) return Number(this.#isBuilt);
     return pass.visitCount / (pass.visitCount + pass.left.size + 1);
   }
 
-  /** Begins a pass if the rows have yet to be compared with a twin, and ends one that nothing needs. */
-  twinsChanged(): void {
-    const due = this.#dueTwins;
-    if (this.isBuilt && this.#pass?.twins.some((twin) => due.includes(twin)) !== true)
-      this.#pass = due.length === 0 ? undefined : this.#newPass();
+  /** The changed keys that have yet to be indexed. */
+  get changedNames(): EntityName[] {
+    return [...this.#stale.keys(), ...this.#deferred];
   }
 
-  get #dueTwins(): Twin[] {
-    return this.#target.code.twins.filter((twin) => !twin.hasDiverged && !this.#compared.has(twin));
+  /** Whether a key has been indexed as it is now. */
+  hasIndexed(name: EntityName): boolean {
+    return this.#isBuilt && !this.#stale.has(name) && !this.#deferred.has(name);
   }
 
-  changed(name: EntityName): void {
+  /** Marks a changed key. Returns false if it has to wait for `admitChanges`. */
+  changed(name: EntityName): boolean {
+    const isDue = this.#target.code.isRunning || this.#stale.has(name);
+    if (isDue) this.#markStale(name);
+    else this.#deferred.add(name);
+    return isDue;
+  }
+
+  /** Makes the deferred changes due. */
+  admitChanges(): void {
+    for (const name of this.#deferred) this.#markStale(name);
+    this.#deferred.clear();
+  }
+
+  #markStale(name: EntityName): void {
     const { round } = this.#target.standby;
     if (this.#stale.get(name) === round) return;
     this.#stale.delete(name);
@@ -153,6 +170,7 @@ export class PartitionIndex {
   close(): void {
     this.#pass = undefined;
     this.#stale.clear();
+    this.#deferred.clear();
     this.#expireAt(Infinity);
   }
 
@@ -184,17 +202,6 @@ export class PartitionIndex {
     return count;
   }
 
-  #newPass(): Pass {
-    const { excerpts, partition, standby } = this.#target;
-    return {
-      round: standby.round,
-      twins: this.#dueTwins,
-      left: new Set(),
-      visitCount: 0,
-      excerpts: excerpts.of(partition, this.#start),
-    };
-  }
-
   /** Takes one step of a pass, and returns its extra work like `#compute`. */
   #step(pass: Pass, now: number): number {
     const { left, excerpts } = pass;
@@ -204,24 +211,25 @@ export class PartitionIndex {
       return 0;
     }
     if (left.size === 0) {
-      this.#end(pass);
+      this.#isBuilt = true;
+      this.#pass = undefined;
       return 0;
     }
     const { done, value: excerpt } = excerpts.next();
     const name = done === true ? (pass.rest ??= left.values()).next().value : excerpt?.name;
     if (name === undefined || !left.delete(name)) return 0;
     pass.visitCount += 1;
-    // A key that has changed gets its turn with the other changes.
-    if (this.#stale.has(name)) return 0;
-    if (done === true) return this.#compute(name, now, { savesExcerpt: !this.isBuilt });
-    return this.#computeFrom(excerpt!, now);
+    return this.#visit(name, done === true ? undefined : excerpt, now);
   }
 
-  #end({ twins }: Pass): void {
-    for (const twin of twins) this.#compared.add(twin);
-    this.isBuilt = true;
-    this.#pass = undefined;
-    this.twinsChanged();
+  /** Indexes a key for the pass, from its excerpt if it has one. */
+  #visit(name: EntityName, excerpt: StoredExcerpt | undefined, now: number): number {
+    // A key that has changed gets its turn with the other changes.
+    if (this.#stale.has(name)) return 0;
+    // The primary may not have run this code on the key's new state yet.
+    if (this.side !== "led" && this.#deferred.has(name)) return 0;
+    if (excerpt === undefined) return this.#compute(name, now, { savesExcerpt: true });
+    return this.#computeFrom(excerpt, now);
   }
 
   #computeFrom({ name, bytes }: StoredExcerpt, now: number): number {
@@ -252,32 +260,35 @@ export class PartitionIndex {
     else this.#run(name, (code, former) => computeValues(entity, code, former), expireAt);
   }
 
-  /** Computes a key's row, unless it is current, and has the twins compare it. Returns false if `compute` cannot. */
+  /** Computes a key's row, and stores or compares it. Returns false if `compute` cannot. */
   #run(name: EntityName, compute: Compute, expireAt: number | undefined): boolean {
-    const { registered, twins } = this.#target.code;
+    const { registered, twin } = this.#target.code;
     const key = name.slice(this.#start.length);
     const rowOf = ({ values }: Computed): Row | undefined => values && { key, values };
-    const stored = (): Computed => this.#target.stored(key);
-    const isCurrent = this.isBuilt && !this.#stale.has(name);
-    const computed = isCurrent ? stored() : compute(registered, () => rowOf(stored()));
-    if (computed === undefined) return false;
-    for (const twin of twins) {
-      if (twin.hasDiverged) continue;
-      const other = compute(twin.registered, () => rowOf(computed));
-      if (other === undefined) return false;
-      twin.compare(name, computed, other);
+    if (twin === undefined) {
+      const computed = compute(registered, () => rowOf(this.#target.stored(key)));
+      if (computed !== undefined) this.#store(name, computed, expireAt);
+      return computed !== undefined;
     }
-    if (!isCurrent) this.#store(name, computed, expireAt);
+    const { base } = twin;
+    const running =
+      base.currentRow(this.partition, key) ?? compute(base.registered, () => undefined);
+    const own = running && compute(registered, () => rowOf(running));
+    if (running === undefined || own === undefined) return false;
+    twin.compare(name, running, own);
+    this.#store(name, {});
     return true;
   }
 
   #remove(name: EntityName, expiredAt: number): void {
     this.#expiredUpTo = Math.max(this.#expiredUpTo, expiredAt);
+    this.#target.code.twin?.differing.delete(name);
     this.#store(name, {});
   }
 
   #store(name: EntityName, computed: Computed, expireAt = Infinity): void {
     this.#stale.delete(name);
+    this.#deferred.delete(name);
     const formerAt = this.#expiring.get(name);
     const listed = formerAt === undefined ? undefined : this.#byExpiry.get(formerAt, name);
     if (listed === undefined || formerAt !== expireAt) {
@@ -297,7 +308,7 @@ export class PartitionIndex {
     const list = this.#byExpiry;
     const firstAt = (): number => (list.size === 0 ? Infinity : (list.valueAt(0) as number));
     for (let left = sliceKeys; left > 0 && firstAt() <= now; left--) {
-      this.changed(list.itemAt(0).key);
+      this.#markStale(list.itemAt(0).key);
       list.delete(firstAt(), list.itemAt(0));
     }
     this.#expireAt(firstAt());

@@ -25,13 +25,14 @@ async function started(hosts = ["a", "b", "c"]) {
   const cluster = new VirtualCluster();
   const runs: { host: string; code: string; n: number }[] = [];
   let keyMs = 0;
+  let onlySlow: string | undefined;
   const functionsOf = (host: string, code: string) => ({
     order: defineFunction({
       state: { n: crdt.register(0) },
       index: {
         group({ n }) {
           runs.push({ host, code, n: n.value });
-          if (keyMs > 0) cluster.time.jump(keyMs);
+          if (keyMs > 0 && code === (onlySlow ?? code)) cluster.time.jump(keyMs);
           return groupings[code]!(n.value);
         },
         ...(code === "wider" && { n: ({ n }: { n: { value: number } }) => n.value }),
@@ -89,6 +90,8 @@ async function started(hosts = ["a", "b", "c"]) {
         (sum, { node }) => sum + node.stats().functions[0]!.index!.bytes,
         0,
       ),
+    /** Lets only the index of one code take time. */
+    slowDown: (code: string) => void (onlySlow = code),
     setMemory(share: number): void {
       for (const { platform } of cluster.nodes.values()) platform.memory.used = share;
     },
@@ -280,6 +283,54 @@ for (const code of ["same", "few", "many", "wider"]) {
     assert.deepEqual([...new Set(runs.map((run) => run.code))], ["own"]);
   });
 }
+
+for (const code of ["same", "many", "wider"]) {
+  test(`preparing the index "${code}" costs a few runs for each key, however often they are written`, async () => {
+    await using stage = await started(["a"]);
+    const { cluster, client, runs } = stage;
+    await stage.warm();
+    stage.slowDown(code);
+    let [isDeployed, writeCount, searchMs] = [false, 0, 0];
+    const deployed = stage.deploy(code).then(() => (isDeployed = true));
+    const isRunning = () => stage.statuses()[0]!.code!.release === 1;
+    const runCount = () => runs.filter((run) => run.code === code).length;
+    let preparedCount = 0;
+    while (!isDeployed) {
+      await cluster.settled(
+        Promise.all(numbers.slice(0, 300).map((n) => stage.set(n, ++writeCount))),
+      );
+      await cluster.sleep(400);
+      const begunAt = cluster.time.now;
+      await cluster.settled(Promise.resolve(client.total("order")));
+      if (isRunning()) continue;
+      searchMs = Math.max(searchMs, cluster.time.now - begunAt);
+      preparedCount = runCount();
+    }
+    await deployed;
+    assert.ok(writeCount > 4 * keyCount, `only ${writeCount} writes`);
+    assert.ok(preparedCount < 3 * keyCount, `the new index ran ${preparedCount} times`);
+    assertUnnoticed(searchMs);
+    await stage.check(code);
+  });
+}
+
+test("the previous release's index takes a small share of the time, and a rollback finds it exact", async () => {
+  await using stage = await started(["a"]);
+  const { cluster, runs } = stage;
+  await stage.warm();
+  await cluster.settled(stage.deploy("few"));
+  stage.slowDown("own");
+  runs.length = 0;
+  const begunAt = cluster.time.now;
+  for (let round = 1; cluster.time.now < begunAt + 60_000; round++) {
+    await cluster.settled(Promise.all(numbers.slice(0, 100).map((n) => stage.set(n, round + n))));
+    await cluster.sleep(500);
+  }
+  const workedMs = 6 * runs.filter(({ code }) => code === "own").length;
+  assert.ok(workedMs > 0 && workedMs < 7_000, `it worked for ${workedMs} ms of a minute`);
+  await cluster.settled(stage.rollBack());
+  await stage.check("own");
+});
 
 test("a crash just after a deploy finds the new index ready", async () => {
   await using stage = await started();

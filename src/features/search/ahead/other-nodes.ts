@@ -177,11 +177,10 @@ export class OtherNodes {
     const hasNews = indexes.searched.merge(searched);
     indexes.standby.offer(offered);
     if (hasNews || offered.length > 0) indexes.review();
-    for (const index of indexes.all) {
-      if (offered.length > 0) index.queue.hurry(new Set(offered));
+    if (offered.length > 0) for (const { queue } of indexes.all) queue.hurry(new Set(offered));
+    for (const index of indexes.running)
       for (const _ of index.catchUp())
         if (pacer.mustWait()) await pacer.wait(index.registered.name);
-    }
     return {
       isBuilding: indexes.all.some(({ queue }) => [...queue.led].some((one) => one.isPassing)),
       isReady: indexes.running.every(

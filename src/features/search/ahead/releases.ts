@@ -1,14 +1,14 @@
 /**
  * Keeps the indexes of the running code, and beside them those of two other releases: the *next*, which a
- * deploy prepares, and the *previous*, for a rollback. All follow the same commits.
+ * deploy prepares, and the *previous*, for a rollback. Those two follow the commits at a distance (`catch-up.ts`).
  *
- * For each function, another release has a `Twin` in the running index, or else an index of its own.
+ * For each function, another release has an index that is a `Twin` of the running one, or else has its own table.
  */
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { CodeSwitch, NextCode, Preparation } from "../../../runtime/registry/next-code.ts";
 import { Registry, type RegisteredFunction } from "../../../runtime/registry/registry.ts";
 import { UserCode, type CodeSite } from "../../../runtime/registry/user-code.ts";
-import { FunctionIndex } from "../function-index.ts";
+import type { FunctionIndex } from "../function-index.ts";
 import { indexNamesOf } from "../indexed-values.ts";
 import type { Side } from "../query/split-table.ts";
 import { hasRoom, mustGiveWay } from "./room.ts";
@@ -17,11 +17,9 @@ import { haveSameColumns, Twin } from "./twin.ts";
 /** The next release is dropped if its deploy has not asked for it for this long. */
 const abandonedMs = 30_000;
 
-type Part = Twin | FunctionIndex;
-
 interface Release {
   readonly id: string;
-  readonly parts: Map<string, Part>;
+  readonly parts: Map<string, FunctionIndex>;
   /** The functions that have no part, for lack of memory. */
   readonly withoutRoom: Set<string>;
   /** When it is dropped, by the node's clock. */
@@ -57,7 +55,8 @@ export class Releases {
     const running = new Map<string, FunctionIndex>();
     for (const registered of indexedIn(registry)) {
       const index = this.#adopt(registered, prepared?.get(registered.name), previous);
-      running.set(registered.name, Object.assign(index, { logsFailures: true }));
+      index.run();
+      running.set(registered.name, index);
     }
     this.#retireTo(previous);
     this.running = running;
@@ -69,10 +68,7 @@ export class Releases {
   /** Begins or continues to build the indexes of code that is about to run. Returns `undefined` if it has none. */
   prepare({ id, functions, isUrgent }: NextCode): Omit<Preparation, "stepCount"> | undefined {
     const now = this.#runtime.platform.clock.now();
-    if (this.#previous?.id === id) {
-      [this.#next, this.#previous] = [this.#previous, undefined];
-      this.#arrange();
-    }
+    if (this.#previous?.id === id) this.#turnBack(this.#previous);
     const release = this.#next?.id === id ? this.#next : newRelease(id, 0);
     release.endsAt = Math.max(release.endsAt, now + abandonedMs);
     const indexed = indexedIn(new Registry(functions));
@@ -87,19 +83,23 @@ export class Releases {
     }
     this.look();
     const sides: readonly Side[] = isUrgent ? ["led"] : ["led", "standby"];
-    const progress = [...release.parts.keys()].flatMap((name) =>
-      this.#progress(release, name, sides),
-    );
+    const progress = [...release.parts.values()].flatMap((part) => progressOf(part, sides));
     const problem = isUrgent ? "" : (release.problem ?? "");
     return { share: meanOf(progress), withoutRoom: [...release.withoutRoom], problem };
   }
 
+  /** Makes the previous release the next one. It is ready once it has caught up again. */
+  #turnBack(previous: Release): void {
+    for (const part of previous.parts.values()) part.setAside();
+    [this.#next, this.#previous] = [previous, undefined];
+    this.#arrange();
+  }
+
   /** How far the next release is prepared, for each function. */
   get nextShares(): [functionName: string, share: number][] {
-    const next = this.#next;
-    return [...(next?.parts.keys() ?? [])].map((name) => [
+    return Array.from(this.#next?.parts ?? [], ([name, part]) => [
       name,
-      meanOf(this.#progress(next!, name, ["led", "standby"])),
+      meanOf(progressOf(part, ["led", "standby"])),
     ]);
   }
 
@@ -114,7 +114,7 @@ export class Releases {
     let hasChanged = this.#others.length < before.length;
     for (const release of this.#others) {
       for (const [name, part] of [...release.parts]) {
-        const isOver = part instanceof Twin ? part.hasDiverged : mustGiveWay(this.#runtime);
+        const isOver = part.twin?.hasDiverged ?? mustGiveWay(this.#runtime);
         if (!isOver) continue;
         hasChanged = true;
         release.parts.delete(name);
@@ -131,11 +131,15 @@ export class Releases {
   }
 
   /** Returns the index of a function's new code, and notes what `previous` can keep of the old one. */
-  #adopt(registered: RegisteredFunction, part: Part | undefined, previous: Release): FunctionIndex {
+  #adopt(
+    registered: RegisteredFunction,
+    part: FunctionIndex | undefined,
+    previous: Release,
+  ): FunctionIndex {
     const former = this.running.get(registered.name);
     if (part !== undefined) part.registered = registered;
-    if (part instanceof FunctionIndex) return part;
-    if (part?.hasDiverged === false) {
+    if (part !== undefined && part.twin === undefined) return part;
+    if (part?.twin?.hasDiverged === false) {
       former!.swapWith(part);
       previous.parts.set(registered.name, part);
       return former!;
@@ -150,7 +154,8 @@ export class Releases {
     for (const [name, former] of this.running) {
       const part = previous.parts.get(name) ?? former;
       part.registered = this.#apart(part.registered, previous);
-      if (part === former) former.logsFailures = false;
+      part.logsFailures = false;
+      part.setAside();
       // Code that has blocked a node must not run again because its fix was deployed.
       if (previous.withoutRoom.has(name) || hasBlocked(former)) previous.parts.delete(name);
       else previous.parts.set(name, part);
@@ -160,7 +165,7 @@ export class Releases {
   #add(release: Release, registered: RegisteredFunction): void {
     const running = this.running.get(registered.name);
     if (running !== undefined && haveSameColumns(running.registered, registered))
-      release.parts.set(registered.name, new Twin(registered));
+      this.#addPart(release, registered).twin = new Twin(running);
     else this.#addIndex(release, registered);
   }
 
@@ -170,45 +175,33 @@ export class Releases {
     const bytesOf = (one: string): number => this.running.get(one)?.rows.table.bytes ?? 0;
     // The gauge does not show yet what the release's other indexes will take.
     const owed = [...release.parts].map(([one, part]) =>
-      part instanceof Twin ? 0 : Math.max(0, bytesOf(one) - part.rows.table.bytes),
+      part.twin ? 0 : Math.max(0, bytesOf(one) - part.rows.table.bytes),
     );
     let bytes = owed.reduce((sum, each) => sum + each, bytesOf(name));
     if (!hasRoom(this.#runtime, bytes) && release === this.#next) {
-      for (const part of this.#previous?.parts.values() ?? [])
-        if (part instanceof FunctionIndex) bytes -= part.rows.table.bytes;
+      for (const part of this.#previous?.parts.values() ?? []) bytes -= part.rows.table.bytes;
       this.#previous = undefined;
     }
     if (mustGiveWay(this.#runtime) || !hasRoom(this.#runtime, bytes)) release.withoutRoom.add(name);
-    else {
-      const logsFailures = release === this.#next;
-      release.parts.set(name, Object.assign(this.#create(registered), { logsFailures }));
-    }
+    else this.#addPart(release, registered);
   }
 
-  /** Closes the indexes that no release has any more, and tells the others their twins. */
+  #addPart(release: Release, registered: RegisteredFunction): FunctionIndex {
+    const part = this.#create(registered);
+    part.logsFailures = release === this.#next;
+    part.setAside();
+    release.parts.set(registered.name, part);
+    return part;
+  }
+
+  /** Closes the indexes that no release has any more. */
   #arrange(): void {
     const all = new Map<string, FunctionIndex[]>();
-    const partsOf = (name: string): Part[] =>
-      this.#others.flatMap(({ parts }) => parts.get(name) ?? []);
-    for (const [name, part] of [this.running, ...this.#others.map(({ parts }) => parts)].flatMap(
-      (parts) => [...parts],
-    ))
-      if (part instanceof FunctionIndex) all.set(name, [...(all.get(name) ?? []), part]);
+    for (const parts of [this.running, ...this.#others.map((release) => release.parts)])
+      for (const [name, part] of parts) all.set(name, [...(all.get(name) ?? []), part]);
     for (const [name, indexes] of this.all)
       for (const index of indexes) if (all.get(name)?.includes(index) !== true) index.close();
-    for (const [name, indexes] of all)
-      for (const index of indexes) {
-        const isRunning = index === this.running.get(name);
-        index.setTwins(isRunning ? partsOf(name).filter((part) => part instanceof Twin) : []);
-      }
     this.all = all;
-  }
-
-  #progress({ parts }: Release, name: string, sides: readonly Side[]): number[] {
-    const part = parts.get(name)!;
-    return sides.flatMap((side) =>
-      part instanceof Twin ? this.running.get(name)!.progress(side, part) : part.progress(side),
-    );
   }
 
   /**
@@ -228,6 +221,12 @@ export class Releases {
     };
     return { ...registered, userCode };
   }
+}
+
+/** The progress in each partition, and until the index has caught up once, one more share for that. */
+function progressOf(part: FunctionIndex, sides: readonly Side[]): number[] {
+  const shares = sides.flatMap((side) => part.progress(side));
+  return part.catchingUp!.hasSwept ? shares : [...shares, 0];
 }
 
 /** The mean of shares from 0 to 1, which is 1 if there are none. */

@@ -1,9 +1,9 @@
 /**
- * The code of another release whose index has the same values as the running one. Most deploys change
- * no value, but only running the code on every key can show that. Both then share one table.
+ * Lets the index of another release share the table of the running one, for as long as it computes the same
+ * values. Most deploys change no value, but only running the code on every key can show that.
  */
 import { holdsWords } from "../../../definition/words.ts";
-import type { EntityName } from "../../../model/ids.ts";
+import type { EntityName, PartitionId } from "../../../model/ids.ts";
 import type { RegisteredFunction } from "../../../runtime/registry/registry.ts";
 import type { Computed } from "../indexed-values.ts";
 import { isArray, isWordList, type Cell } from "../query/row.ts";
@@ -11,13 +11,20 @@ import { isArray, isWordList, type Cell } from "../query/row.ts";
 /** So many keys may differ. The first search after a switch of releases waits until they are indexed again. */
 export const twinLimits = { differingMax: 64 };
 
+/** The index of the running release. */
+interface Base {
+  readonly registered: RegisteredFunction;
+  /** Returns what is stored for a key, unless that is missing or outdated. */
+  currentRow(partition: PartitionId, key: string): Computed | undefined;
+}
+
 export class Twin {
-  registered: RegisteredFunction;
-  /** The keys whose rows are not what this code computes. */
+  readonly base: Base;
+  /** The keys for which the two releases compute different values. */
   readonly differing = new Set<EntityName>();
 
-  constructor(registered: RegisteredFunction) {
-    this.registered = registered;
+  constructor(base: Base) {
+    this.base = base;
   }
 
   /** Whether the code needs a table of its own. No more keys are compared then. */
