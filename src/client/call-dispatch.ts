@@ -38,7 +38,6 @@ export class CallDispatch {
   readonly #caller: string;
   readonly #session: SessionPositions | undefined;
   readonly #random: Random;
-  readonly #behalf: Pick<CallMetadata, "principal" | "inSession">;
   /** The calls queued for each link until it finishes its handshake or has capacity. */
   readonly #lines = new Map<NodeLink, CallLine>();
   /** Calls for which no node can be reached now. */
@@ -55,7 +54,6 @@ export class CallDispatch {
     this.#session = session;
     this.#random = random;
     // The node fills in the principal from the client's login.
-    this.#behalf = { principal: "", inSession: session !== undefined };
   }
 
   /** Sends a call to the best node there is, or lets it wait for one. */
@@ -189,7 +187,10 @@ export class CallDispatch {
     const { number, endsAt } = call;
     const caller = number > 0 ? this.#caller : call.idempotencyKey;
     const name = { caller, number, path: "", endsAt };
-    const metadata = metadataOfCall(name, this.#behalf, call.request.options, call.isQuery);
+    const session = this.#session;
+    const mustConfirm = session?.hasForgotten(call.partition);
+    const behalf = { principal: "", inSession: session !== undefined, mustConfirm };
+    const metadata = metadataOfCall(name, behalf, call.request.options, call.isQuery);
     if (call.attempts?.keepsAge === true && call.ageTime === 0) {
       // The older call wins a conflict, so all attempts have the age of the call's start.
       call.ageTime = nextHybridTime(0, this.#clock.wallNow() - (now - call.startedAt));

@@ -96,10 +96,16 @@ interface Options {
   readonly traceparent?: string | null | undefined;
 }
 
+/** Who makes a call. */
+interface CallOrigin extends Pick<CallMetadata, "principal" | "inSession"> {
+  /** Whether the caller's session needs a majority to confirm the primary, even for a handler. */
+  readonly mustConfirm?: boolean | undefined;
+}
+
 /** Builds the metadata of a call made through a client's or node's handle. */
 export function metadataOfCall(
   name: CallName,
-  behalf: Pick<CallMetadata, "principal" | "inSession">,
+  behalf: CallOrigin,
   options: Options,
   isQuery: boolean,
 ): CallMetadata {
@@ -112,7 +118,11 @@ export function metadataOfCall(
     outbox: false,
     acks: options.acks,
     whenSplit: options.whenSplit,
-    readFrom: isQuery ? (options.readFrom ?? "primary") : "primary",
+    readFrom: behalf.mustConfirm
+      ? "linearizable"
+      : isQuery
+        ? (options.readFrom ?? "primary")
+        : "primary",
     inSession: behalf.inSession,
     ageTime: 0,
     ageId: "",

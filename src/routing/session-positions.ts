@@ -12,12 +12,15 @@ export class SessionPositions {
   readonly #positions: Map<PartitionId, LogPosition>;
   /** The partition count of the cluster that issued the session's token; 0 without a token. */
   readonly #partitionCount: number;
+  /** Whether that token has left out some positions. */
+  readonly #isPartial: boolean;
 
   /** @param token the token of a session to continue, or "" to start a new session */
   constructor(token: string) {
-    const { positions, partitionCount } = token === "" ? nothing : readToken(token);
+    const { positions, partitionCount, isPartial } = token === "" ? nothing : readToken(token);
     this.#positions = new Map(positions);
     this.#partitionCount = partitionCount;
+    this.#isPartial = isPartial;
   }
 
   /**
@@ -38,15 +41,22 @@ export class SessionPositions {
     return this.#positions.get(partition);
   }
 
+  /** Whether the session no longer knows what it has seen of a partition. A majority must then confirm its call. */
+  hasForgotten(partition: PartitionId): boolean {
+    return this.#isPartial && !this.#positions.has(partition);
+  }
+
   note(seen: readonly SeenPosition[]): void {
+    const positions = this.#positions;
     for (const { partition, mark } of seen) {
-      if (isNewerPosition(mark, this.#positions.get(partition)))
-        this.#positions.set(partition, mark);
+      if (!isNewerPosition(mark, positions.get(partition))) continue;
+      positions.delete(partition);
+      positions.set(partition, mark);
     }
   }
 
   token(partitionCount: number): string {
-    return writeToken({ partitionCount, positions: this.#positions });
+    return writeToken({ partitionCount, positions: this.#positions, isPartial: this.#isPartial });
   }
 }
 
@@ -57,4 +67,8 @@ export function tokenOf(partitionCount: number, seen: readonly SeenPosition[]): 
   return positions.token(partitionCount);
 }
 
-const nothing = { partitionCount: 0, positions: new Map<PartitionId, LogPosition>() };
+const nothing = {
+  partitionCount: 0,
+  positions: new Map<PartitionId, LogPosition>(),
+  isPartial: false,
+};

@@ -7,7 +7,8 @@
  *
  * Numbers are in base 36, and the listed process ids are in base64url. An entry gives its partition
  * as the difference from the previous entry's, and its process as an index into the list. Each
- * entry takes about eight characters. The code is kept small, because browsers load it with the
+ * entry takes about eight characters. A *partial* token lacks some of its session's positions, and says
+ * so by listing the process `*`, which older versions ignore. The code is kept small, because browsers load it with the
  * client.
  */
 import { LatticeError } from "../model/error.ts";
@@ -18,14 +19,19 @@ import type { LogPosition } from "../model/log-position.ts";
 export interface SessionToken {
   /** The partition count of the cluster that the token is from. */
   readonly partitionCount: number;
+  /** The positions, those that were seen last at the end. */
   readonly positions: ReadonlyMap<PartitionId, LogPosition>;
+  /** Whether the session has also seen partitions that are not listed. */
+  readonly isPartial: boolean;
 }
 
 const version = "1";
 const base = 36;
+const partialMark = "*";
 
-export function writeToken({ partitionCount, positions }: SessionToken): string {
-  const processes: string[] = [];
+/** Writes a token that fits into a cookie. If need be, it leaves out the positions that were seen first. */
+export function writeToken({ partitionCount, positions, isPartial }: SessionToken): string {
+  const processes = isPartial ? [partialMark] : [];
   let before = 0;
   const written = [...positions]
     .sort(([a], [b]) => a - b)
@@ -37,7 +43,10 @@ export function writeToken({ partitionCount, positions }: SessionToken): string 
       return numbers.map((number) => number.toString(base)).join("-");
     });
   const names = processes.map(toText).join("~");
-  return [version, partitionCount.toString(base), names, written.join("~")].join(".");
+  const text = [version, partitionCount.toString(base), names, written.join("~")].join(".");
+  if (text.length <= limits.writtenTokenLengthMax) return text;
+  const newer = new Map([...positions].slice(positions.size / 2 + 1));
+  return writeToken({ partitionCount, positions: newer, isPartial: true });
 }
 
 /**
@@ -63,7 +72,7 @@ export function readToken(text: string): SessionToken {
         position: position!,
       });
     }
-    return { partitionCount, positions };
+    return { partitionCount, positions, isPartial: processes[0] === partialMark };
   } catch (cause) {
     const message = "this is not a session token: use what client.token() returned";
     throw new LatticeError("invalid_argument", message, { cause });

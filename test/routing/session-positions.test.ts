@@ -38,7 +38,7 @@ test("a token goes on where the session was", () => {
   }, /is from a cluster with 1024 partitions, but this one has 256/);
 });
 
-test("tokens are read as they were written, and are small", () => {
+test("tokens keep the positions that were seen last, say if they lack others, and fit into a cookie", () => {
   const logPosition = fc
     .tuple(
       fc.integer({ min: 1, max: 2 ** 40 }),
@@ -48,21 +48,26 @@ test("tokens are read as they were written, and are small", () => {
     .map(([number, process, position]) => at(number, process, position));
   const positions = fc.array(fc.tuple(fc.integer({ min: 0, max: 255 }), logPosition), {
     maxLength: 300,
+    size: "max",
   });
   fc.assert(
     fc.property(positions, (entries) => {
-      const token = { partitionCount: 256, positions: new Map(entries) };
-      const read = readToken(writeToken(token));
-      assert.deepEqual([...read.positions].sort(), [...token.positions].sort());
-      assert.equal(read.partitionCount, 256);
+      const token = { partitionCount: 256, positions: new Map(entries), isPartial: false };
+      const text = writeToken(token);
+      const { positions: kept, partitionCount, isPartial } = readToken(text);
+      const newest = [...token.positions].slice(token.positions.size - kept.size);
+      assert.deepEqual([...kept].sort(), newest.sort());
+      assert.deepEqual([partitionCount, isPartial], [256, kept.size < token.positions.size]);
+      assert.ok(text.length <= 2_048 && kept.size >= Math.min(token.positions.size, 30));
     }),
   );
   const all = Array.from(
-    { length: 256 },
+    { length: 1_024 },
     (_, p) => [p, at(9, "node-1#1764394234000123", 4_000)] as const,
   );
-  const text = writeToken({ partitionCount: 256, positions: new Map(all) });
-  assert.ok(text.length < 2_600, `${text.length} characters for 256 partitions`);
+  const text = writeToken({ partitionCount: 1_024, positions: new Map(all), isPartial: false });
+  assert.ok(readToken(text).positions.size >= 100);
+  assert.equal(readToken(new SessionPositions(text).token(1_024)).isPartial, true);
   assert.match(text, /^[\w.~-]+$/, "it can stand in a URL and in a header");
 });
 

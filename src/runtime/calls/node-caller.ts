@@ -41,7 +41,7 @@ import { awaitWatches } from "../../platform/await-watches.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
 import type { Platform, Timers } from "../../platform/platform.ts";
 import { traced } from "../../platform/traced-call.ts";
-import { tokenOf } from "../../routing/session-positions.ts";
+import { tokenOf, type SessionPositions } from "../../routing/session-positions.ts";
 import { CallEngine } from "../../routing/call-engine.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
 import type { Routes } from "../cluster/routes.ts";
@@ -51,7 +51,6 @@ import type { Attempt, Attempts } from "./attempts.ts";
 import type { CallServer, Serving } from "./call-server.ts";
 import { NodeCall, type NodeCallOwner } from "./node-call.ts";
 import type {
-  CallSession,
   NodeCallEnd,
   NodeCallRequest,
   NodeCallSuccess,
@@ -369,6 +368,8 @@ export class NodeCaller implements Calls, NodeCallOwner {
     const name = isNumbered
       ? this.#nextName(timeoutMs, isUnconnected)
       : this.#keyed(idempotencyKey, timeoutMs + repeatsForMs);
+    const { addresses } = this.#options;
+    const mustConfirm = session?.hasForgotten(addresses.of(functionName, key).partition);
     this.callUntil(options.signal, done, {
       functionName,
       key,
@@ -377,7 +378,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       input: bytes,
       metadata: metadataOfCall(
         name,
-        { principal, inSession: session !== undefined },
+        { principal, inSession: session !== undefined, mustConfirm },
         options,
         isQuery,
       ),
@@ -438,7 +439,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
 
 /** The caller on whose behalf a node makes calls. */
 export interface Behalf {
-  readonly session?: CallSession | undefined;
+  readonly session?: SessionPositions | undefined;
   /** The id of the calling principal. @default none */
   readonly principal?: string | undefined;
   /**
