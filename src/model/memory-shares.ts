@@ -30,7 +30,7 @@ export const sharesWithinKeys = {
 
 /**
  * The changes that a node has made without a majority, until they are merged. They are needed only
- * during a split, and come out of the rest.
+ * during a split, and come out of the rest. They may take more while memory is not scarce.
  */
 export const forksShare = 1 / 8;
 

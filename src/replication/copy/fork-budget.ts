@@ -1,6 +1,7 @@
 /**
- * The memory that all forks of a process may hold together (rule 18). One partition may use all of
- * it, so that the number of partitions does not decide how long a node serves without a majority.
+ * The memory that all forks of a process may hold together (rule 18): a fixed share in any case, and
+ * more for as long as the process has room. One partition may use all of it, so that the number of
+ * partitions does not decide how long a node serves without a majority.
  */
 import type { Commit } from "../../wire/replication-messages.ts";
 import { deltaBytesOf } from "../../wire/transaction.ts";
@@ -8,17 +9,27 @@ import { deltaBytesOf } from "../../wire/transaction.ts";
 /** The estimated memory of a fork's commit besides its delta. */
 const commitHeapBytes = 1_024;
 
-export class ForkBudget {
-  readonly #bytesMax: number;
-  #usedBytes = 0;
+/** Beyond their share, forks ask for room whenever they have grown by this much. */
+const stepBytes = 1024 * 1024;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+export class ForkBudget {
+  readonly #shareBytes: number;
+  readonly #hasRoom: () => boolean;
+  #usedBytes = 0;
+  /** How far the forks may grow before they ask for room again. */
+  #grantedBytes = 0;
+
+  constructor(shareBytes: number, hasRoom: () => boolean) {
+    this.#shareBytes = shareBytes;
+    this.#hasRoom = hasRoom;
   }
 
   /** Whether degraded service must refuse further calls. */
   get isSpent(): boolean {
-    return this.#usedBytes >= this.#bytesMax;
+    if (this.#usedBytes < Math.max(this.#shareBytes, this.#grantedBytes)) return false;
+    if (!this.#hasRoom()) return true;
+    this.#grantedBytes = this.#usedBytes + stepBytes;
+    return false;
   }
 
   charge(commit: Commit): void {
@@ -27,5 +38,6 @@ export class ForkBudget {
 
   release(commit: Commit): void {
     this.#usedBytes -= commitHeapBytes + deltaBytesOf(commit);
+    this.#grantedBytes = 0;
   }
 }

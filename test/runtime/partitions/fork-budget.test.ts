@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
+import { VirtualMemory } from "../../../src/platform/virtual/virtual-memory.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 import { slowTest } from "../../support/is-thorough.ts";
 
@@ -61,9 +62,10 @@ for (const [nodes, partitions] of [
   [3, 1],
   [2, 16],
 ] as const) {
-  test(`${partitions} partition(s) on ${nodes} nodes take an eighth of the heap without a majority, and merge it`, async (t) => {
+  test(`${partitions} partition(s) on ${nodes} nodes take an eighth of the heap without a majority while memory is scarce, and merge it`, async (t) => {
     const { saveAll, merge, split, stop } = await cutOff(nodes, partitions);
     t.after(stop);
+    t.mock.method(VirtualMemory.prototype, "share", () => 0.82);
     // A round is 5 MB, and a test node's heap is 1 GiB.
     const text = "x".repeat(100_000);
     for (let round = 0; round < 26; round++) assert.equal(await saveAll(text), undefined);
@@ -75,6 +77,16 @@ for (const [nodes, partitions] of [
     assert.equal(await saveAll(text), undefined);
   });
 }
+
+test("changes without a majority go beyond that eighth until memory gets scarce", async (t) => {
+  const { saveAll, merge, stop } = await cutOff(2, 16);
+  t.after(stop);
+  const text = "x".repeat(100_000);
+  for (let round = 0; round < 32; round++) assert.equal(await saveAll(text), undefined);
+  t.mock.method(VirtualMemory.prototype, "share", () => 0.82);
+  assert.equal((await saveAll(text))?.code, "overloaded");
+  await merge();
+});
 
 test("one partition takes more than 10,000 changes without a majority", async (t) => {
   const { saveAll, merge, stop } = await cutOff(3, 1);
