@@ -54,7 +54,7 @@ import { statsOf } from "./stats-of.ts";
 import type { NodeStats, StatsOptions } from "./stats.ts";
 import { statusOf } from "./status-of.ts";
 import type { NodeFigures, NodeStatus } from "./status.ts";
-import { undefinedFunctionsOf } from "./undefined-functions.ts";
+import { findUndefinedFunctions, undefinedFunctionsOf } from "./undefined-functions.ts";
 import type { Behalf } from "../runtime/calls/node-caller.ts";
 import {
   readPartition,
@@ -312,6 +312,12 @@ export class LatticeNode {
     return { ...this.figures(), undefinedFunctions: undefinedFunctionsOf(this.#parts) };
   }
 
+  /** Like `status`, but lets calls run while it counts the keys of undefined functions. */
+  async pacedStatus(): Promise<NodeStatus> {
+    const undefinedFunctions = await findUndefinedFunctions(this.#parts);
+    return { ...this.figures(), undefinedFunctions };
+  }
+
   /** Returns the part of the status that is cheap enough to poll every few seconds. */
   figures(): NodeFigures {
     return statusOf(this.#parts, { ready: this.isReady, leaving: this.#parts.peers.selfLeaving });
@@ -347,7 +353,7 @@ export class LatticeNode {
    * @throws LatticeError as `Membership.forget` does
    */
   forget(node: NodeId): void {
-    const { mayLoseDecisions } = this.status();
+    const { mayLoseDecisions } = this.figures();
     const owners = [...this.#parts.partitions.held()].flatMap(([, one]) => one.standing.owners);
     const boots = owners.filter((owner) => nodeOf(owner) === node).map(bootOf);
     this.#parts.cluster.forget(node, Math.max(0, ...boots));

@@ -236,6 +236,7 @@ export class NodeParts {
       defects,
       logger: this.foundation.platform.logger,
       links,
+      routes: this.routes,
       attempts,
       operations,
       detours,

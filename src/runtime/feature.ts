@@ -115,7 +115,7 @@ export interface Runtime extends TurnServices {
   /** Watches any key for changes, whichever node is its primary. */
   readonly follow: HandleCallee["watch"];
   /** Sends requests to a particular node. */
-  readonly requests: Pick<NodeRequests, "peers" | "ask" | "askAll" | "reaches">;
+  readonly requests: Pick<NodeRequests, "peers" | "ask" | "askAll" | "askPrimary" | "reaches">;
   /**
    * A token that lets a client connection act as this node. Peers that are linked to this node
    * accept it, and grant the permissions of a node (the principal `ofNodes`).

@@ -10,6 +10,7 @@ import { PartitionIndex } from "../../src/features/search/partition-index.ts";
 import { noBytes } from "../../src/model/empty.ts";
 import type { JobStep } from "../../src/model/job.ts";
 import { KeyStore } from "../../src/replication/keys/key-store.ts";
+import { reportOf } from "../../src/node/reports/reports.ts";
 import { Replica } from "../../src/replication/replica.ts";
 import { limits } from "../../src/replication/timing.ts";
 import type { Runtime } from "../../src/runtime/feature.ts";
@@ -143,6 +144,21 @@ test("a status visits no key, unless there are some of a removed function", asyn
   assert.deepEqual([node.status().undefinedFunctions, walks.all], [[], 0]);
   await time.settled(node.reload({ indexed }));
   assert.deepEqual(node.status().undefinedFunctions, [{ name: "tally", entities: keyCount }]);
+});
+
+test("the reports on removed functions and on changed kinds let calls run in between", async (t) => {
+  const { time, node } = await open(t);
+  await time.settled(node.reload({ indexed }));
+  const { timers } = node.parts.foundation.platform;
+  // Each key takes time, so that a slice of the event loop ends.
+  const has = node.registry.has.bind(node.registry);
+  Reflect.set(node.registry, "has", (name: string) => (time.jump(0.01), has(name)));
+  const looks = countPerTurn(t, timers, node.registry, "has");
+  const health = await time.settled(reportOf(node.parts, "a", "health"));
+  assert.deepEqual(health!.status.undefinedFunctions, [{ name: "tally", entities: keyCount }]);
+  await time.settled(node.reload({ indexed, tally }));
+  await time.settled(reportOf(node.parts, "a", "changedKinds"));
+  assertSliced({ all: looks.all / 2, most: looks.most });
 });
 
 test("an index drops its expired keys in slices", async (t) => {

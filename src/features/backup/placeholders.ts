@@ -1,5 +1,6 @@
 /** Tracks the led keys that an import, restore or rewind has not finished, so that they are reported. */
-import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { LedKeys } from "../../model/led-keys.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 
@@ -19,29 +20,24 @@ const examplesMax = 3;
 const stalledMs = 30_000;
 
 export function placeholderHooks({ platform: { clock } }: Runtime) {
-  const led = new Map<PartitionId, Set<EntityName>>();
+  const led = new LedKeys<EntityName>();
   let writtenAt = -Infinity;
-  const add = (partition: PartitionId, name: EntityName): void => {
-    led.set(partition, (led.get(partition) ?? new Set<EntityName>()).add(name));
-  };
   return {
     onCommit: (partition, { name, isReserved }, cause) => {
       if (cause === "fork") return;
-      if (isReserved) add(partition, name);
-      else if (led.get(partition)?.delete(name) !== true) return;
+      if (isReserved) led.set(partition, name, name);
+      else if (!led.delete(partition, name)) return;
       if (cause === "commit") writtenAt = clock.now();
     },
     onDormant: (partition, name, { isReserved }) => {
-      if (isReserved) add(partition, name);
+      if (isReserved) led.set(partition, name, name);
     },
-    onPartition: (partition) => void led.delete(partition),
+    onPartition: (partition) => void led.take(partition),
     reports: {
       placeholders: () => {
         const examples: EntityName[] = [];
-        let count = 0;
-        for (const names of led.values())
-          for (const name of names) if (count++ < examplesMax) examples.push(name);
-        return { count, examples, isProgressing: clock.now() < writtenAt + stalledMs };
+        for (const name of led.values()) if (examples.push(name) === examplesMax) break;
+        return { count: led.size, examples, isProgressing: clock.now() < writtenAt + stalledMs };
       },
     },
   } satisfies Hooks;

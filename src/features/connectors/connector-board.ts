@@ -7,7 +7,8 @@ import {
   type ConnectorKind,
   type ConnectorNews,
 } from "../../definition/connector.ts";
-import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { PartitionId } from "../../model/ids.ts";
+import { LedKeys } from "../../model/led-keys.ts";
 import type { Clock } from "../../platform/platform.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
@@ -65,7 +66,7 @@ export class ConnectorBoard {
   readonly #registry: Registry;
   readonly #missedBy: ReadonlyMap<string, number>;
   readonly #clock: Clock;
-  readonly #standings = new Map<PartitionId, Map<EntityName, Standing>>();
+  readonly #standings = new LedKeys<Standing>();
   readonly #counters = new Map<string, Counters>();
 
   constructor(registry: Registry, missedBy: ReadonlyMap<string, number>, clock: Clock) {
@@ -82,19 +83,19 @@ export class ConnectorBoard {
     counters.rejected += rejections.length;
     counters.lastRejection = rejections.at(-1) ?? counters.lastRejection;
     if (!isLedHere) return;
-    const standings = this.#standings.get(address.partition) ?? new Map<EntityName, Standing>();
-    this.#standings.set(address.partition, standings);
-    const skips = withSkips(standings.get(address.name)?.skips, rejections, this.#clock.now());
-    if (state === "idle" && problem === "") standings.delete(address.name);
-    else standings.set(address.name, { address, state, lag, problem, remedy, skips });
+    const { partition, name } = address;
+    const before = this.#standings.get(partition, name);
+    const skips = withSkips(before?.skips, rejections, this.#clock.now());
+    if (state === "idle" && problem === "") this.#standings.delete(partition, name);
+    else this.#standings.set(partition, name, { address, state, lag, problem, remedy, skips });
   }
 
   partitionEnded(partition: PartitionId): void {
-    this.#standings.delete(partition);
+    this.#standings.take(partition);
   }
 
   get figures(): readonly ConnectorFigures[] {
-    const all = [...this.#standings.values()].flatMap((standings) => [...standings.values()]);
+    const all = [...this.#standings.values()];
     return this.#registry.names.flatMap((name) => {
       const kind = connectorKindOf(this.#registry.find(name).definition);
       if (kind === undefined) return [];

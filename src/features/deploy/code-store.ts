@@ -11,6 +11,7 @@ import { majority } from "../../model/acks.ts";
 import { entityName, type EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Draft } from "../../state/draft.ts";
 import { isObsolete, type Bundle, type History } from "./releases.ts";
@@ -96,11 +97,11 @@ export class CodeStore {
     const history = await this.history();
     const { partitions } = this.#runtime;
     const replica = partitions.replica(partitions.partitionOf(historyName));
-    const obsolete = [...(replica?.entityNames() ?? [])].filter((name) => {
-      if (!name.startsWith(prefix) || replica?.stateBytes(name) === 0) return false;
-      return isObsolete(name.slice(prefix.length).split("/")[0]!, history);
-    });
-    for (const name of obsolete) await this.#call(name, "(code-drop)");
+    for await (const name of walkNames(this.#runtime, replica, prefix)) {
+      const [bundleId = ""] = name.slice(prefix.length).split("/");
+      if (replica!.stateBytes(name) > 0 && isObsolete(bundleId, history))
+        await this.#call(name, "(code-drop)");
+    }
   }
 
   #call(

@@ -4,6 +4,7 @@
  * keys when their time is over.
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { LedKeys } from "../../model/led-keys.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
@@ -43,8 +44,8 @@ export class FeedDriver {
    * recipients is quarantined.
    */
   readonly #held = new Set<EntityName>();
-  /** The jobs that drop old events, by partition and entity. */
-  readonly #trims: (Map<EntityName, Job> | undefined)[] = [];
+  /** The jobs that drop old events. */
+  readonly #trims = new LedKeys<Job>();
   readonly #drafts = new WeakSet<Draft>();
 
   constructor(runtime: Runtime, services: EventServices) {
@@ -75,14 +76,13 @@ export class FeedDriver {
   forget(partition: PartitionId, name: EntityName): void {
     if (this.#busy.has(name)) this.#busy.set(name, false);
     this.#held.delete(name);
-    const job = this.#trims[partition]?.get(name);
+    const job = this.#trims.get(partition, name);
     if (job !== undefined) this.#runtime.scheduler.cancel(job);
-    this.#trims[partition]?.delete(name);
+    this.#trims.delete(partition, name);
   }
 
   partitionEnded(partition: PartitionId): void {
-    for (const job of this.#trims[partition]?.values() ?? []) this.#runtime.scheduler.cancel(job);
-    this.#trims[partition] = undefined;
+    for (const job of this.#trims.take(partition)) this.#runtime.scheduler.cancel(job);
   }
 
   #look(name: EntityName): void {
@@ -152,14 +152,13 @@ export class FeedDriver {
 
   #scheduleTrim({ name, partition }: EntityAddress, at: number): void {
     if (at === Infinity) return;
-    const jobs = (this.#trims[partition] ??= new Map<EntityName, Job>());
     const run = (): void => {
-      jobs.delete(name);
+      this.#trims.delete(partition, name);
       // Many keys may be due at once, and announcements are paced by the bytes that they read.
       this.#runtime.dormantKeys.announceAgain(name);
     };
-    const job = jobs.get(name) ?? { ...newJob(run), isUpkeep: true };
-    jobs.set(name, job);
+    const job = this.#trims.get(partition, name) ?? { ...newJob(run), isUpkeep: true };
+    this.#trims.set(partition, name, job);
     this.#runtime.scheduler.at(Math.ceil(at), job);
   }
 }

@@ -4,6 +4,7 @@
  * calls.
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { LedKeys } from "../../model/led-keys.ts";
 import type { Entity } from "../../state/entity.ts";
 
 /** A snapshot of the failed sends of an entity that keeps some, or has dropped some. */
@@ -14,7 +15,7 @@ interface Entry extends Pick<Entity["outbox"], "failures" | "parked"> {
 }
 
 export class FailedSendIndex {
-  readonly #partitions = new Map<PartitionId, Map<EntityName, Entry>>();
+  readonly #entries = new LedKeys<Entry>();
   #count = 0;
   #lostCount = 0;
   #evictedCount = 0;
@@ -34,34 +35,31 @@ export class FailedSendIndex {
     return this.#evictedCount;
   }
 
-  *senders(): Iterable<Entry> {
-    for (const entries of this.#partitions.values()) yield* entries.values();
+  senders(): Iterable<Entry> {
+    return this.#entries.values();
   }
 
   /** Updates the index after a commit to an entity that this node leads. */
   entityChanged(partition: PartitionId, { name, outbox: { failures, parked } }: Entity): void {
     // Fast path: most clusters have none.
     if (this.#count + this.#lostCount + failures.kept.length === 0 && !parked.needsOperator) return;
-    const entries = this.#partitions.get(partition);
-    const known = entries?.get(name);
+    const known = this.#entries.get(partition, name);
     if (known !== undefined) {
       if (known.failures === failures && known.parked === parked) return;
       this.#tally(known, -1);
     }
     const count = failures.shown.length + parked.sends.count;
-    if (count + parked.lostCount === 0) entries?.delete(name);
+    if (count + parked.lostCount === 0) this.#entries.delete(partition, name);
     else {
       const entry = { name, count, failures, parked };
       this.#tally(entry, 1);
-      this.#partitions.set(partition, (entries ?? new Map<EntityName, Entry>()).set(name, entry));
+      this.#entries.set(partition, name, entry);
     }
   }
 
   /** Forgets the refused sends of a partition that this node no longer leads. */
   partitionEnded(partition: PartitionId): void {
-    const entries = this.#partitions.get(partition);
-    for (const entry of entries?.values() ?? []) this.#tally(entry, -1);
-    this.#partitions.delete(partition);
+    for (const entry of this.#entries.take(partition)) this.#tally(entry, -1);
   }
 
   #tally({ count, parked }: Entry, sign: 1 | -1): void {

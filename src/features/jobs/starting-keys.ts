@@ -16,6 +16,7 @@ import { idOf } from "../../runtime/context/call-id.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import { keptBetweenSteps, ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
+import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
 import { numbersOf, partsIn, readList, writeList } from "./stored-list.ts";
 
 type ListedJob = Required<Pick<Job, "id" | "functionName" | "prefix">>;
@@ -60,12 +61,9 @@ async function listPartitions(
   const partitions = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
   const empty: PartitionId[] = [];
   const list = async (partition: PartitionId): Promise<void> => {
-    const primary = routes.primaryOf(partition);
-    if (primary === "")
-      throw new LatticeError("unavailable", `partition ${partition} has no primary`);
-    const how = { timeoutMs: listingMs, isWanted: () => routes.primaryOf(partition) === primary };
     const listing = { id, functionName, prefix, partition };
-    if (!(await requests.ask(primary, listOperation, listing, how))) empty.push(partition);
+    const how = { timeoutMs: listingMs };
+    if (!(await requests.askPrimary(partition, listOperation, listing, how))) empty.push(partition);
   };
   for (let from = 0; from < partitions.length; from += partitionsAtOnce)
     await Promise.all(partitions.slice(from, from + partitionsAtOnce).map(list));
@@ -75,12 +73,9 @@ async function listPartitions(
 /** Answers `listOperation`. */
 export async function listPartition(runtime: Runtime, listing: Listing): Promise<boolean> {
   const { functionName, prefix, partition } = listing;
-  const { pacer, expiryNow } = runtime;
-  const [start, now] = [`${functionName}/${prefix}`, expiryNow()];
+  const [start, now] = [`${functionName}/${prefix}`, runtime.expiryNow()];
   const hashes: number[] = [];
-  for (const name of [...ledReplica(runtime, partition).entityNames()]) {
-    if (!name.startsWith(start)) continue;
-    if (pacer.mustWait()) await pacer.wait(functionName);
+  for await (const name of walkNames(runtime, ledReplica(runtime, partition), start)) {
     const replica = ledReplica(runtime, partition);
     // A key whose first change is still being replicated has neither.
     const { stateBytes = 1, expireAt = Infinity } =

@@ -8,11 +8,12 @@ import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import { ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
+import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
 import type { Entity } from "../../state/entity.ts";
 import { claimKeyShape, point, pointerOf } from "../unique/claim-key.ts";
 import { claimKeyOf, claimsAtStake, hasClaims } from "../unique/claims.ts";
 import { request } from "../unique/requests.ts";
-import { askPrimary } from "./ask-primary.ts";
+import { askSurvivor } from "./ask-survivor.ts";
 import type { Staged } from "./staged.ts";
 
 /** Asks a partition's primary for the claims of its keys whose claim keys are lost. */
@@ -28,11 +29,10 @@ type Held = readonly [id: string, holder: EntityName, name: string];
 const requestsAtOnce = 64;
 
 export async function claimsHeldIn(runtime: Runtime, question: Question): Promise<Held[]> {
-  const { pacer, partitions } = runtime;
+  const { partitions } = runtime;
   const lost = new Set(question.lost);
   const found: Held[] = [];
-  for (const name of [...ledReplica(runtime, question.partition).entityNames()]) {
-    if (pacer.mustWait()) await pacer.wait("");
+  for await (const name of walkNames(runtime, ledReplica(runtime, question.partition))) {
     const entity = ledReplica(runtime, question.partition).glance(name);
     for (const held of entity === undefined ? [] : claimsOf(runtime, entity))
       if (lost.has(partitions.partitionOf(claimKeyOf(held[0])))) found.push(held);
@@ -65,8 +65,7 @@ export class LostClaims {
     const claims = new LostClaims(runtime, lost);
     const others = [...Array(routes.partitionCount).keys()].filter((one) => !lost.includes(one));
     await inGroups(others, async (partition) => {
-      const node = routes.primaryOf(partition);
-      const found = await askPrimary(runtime, node, heldClaimsRequest, { partition, lost });
+      const found = await askSurvivor(runtime, partition, heldClaimsRequest, { partition, lost });
       for (const held of found) claims.#note(held);
     });
     return claims;

@@ -13,7 +13,7 @@ import { ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
 import { deliveryWindowMs } from "../../runtime/turns/retention.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import { freedOperation } from "../../state/housekeeping.ts";
-import { askPrimary } from "./ask-primary.ts";
+import { askSurvivor } from "./ask-survivor.ts";
 import type { Staged } from "./staged.ts";
 
 /** Asks the primary of some targets what has become of sends to them. */
@@ -87,14 +87,15 @@ async function askTargets(
     if (source !== undefined) arrivals.set(entry, source === own ? "due" : "unknown");
     else if (byNode.get(node)?.push(entry) === undefined) byNode.set(node, [entry]);
   }
-  for (const [node, all] of byNode) {
+  for (const all of byNode.values()) {
     for (let at = 0; at < all.length; at += sendsAtOnce) {
       const some = all.slice(at, at + sendsAtOnce);
       const sends = some.map((entry): Send => {
         const caller = outboxCaller(sender, entry.writer);
         return [targetOf(entry), caller, entry.number, hybridTimeToMs(entry.hybridTime)];
       });
-      const answers = await askPrimary({ requests }, node, arrivalsRequest, sends);
+      const partition = partitions.partitionOf(targetOf(some[0]!));
+      const answers = await askSurvivor({ requests }, partition, arrivalsRequest, sends);
       some.forEach((entry, index) => arrivals.set(entry, answers[index]!));
     }
   }

@@ -5,6 +5,7 @@ import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import { termWriter } from "../../model/writer.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
 import type { Filling } from "../../runtime/keeper.ts";
 import { Draft } from "../../state/draft.ts";
 import { Entity } from "../../state/entity.ts";
@@ -52,11 +53,9 @@ export class Staged implements Filling {
 
   /** Yields every key, and lets other work run in between. */
   async *entities(): AsyncGenerator<Entity> {
-    const { pacer } = this.#runtime;
     this.loadedCount = 0;
     for (const replica of this.replicas.flat()) {
-      for (const name of [...replica.entityNames()]) {
-        if (pacer.mustWait()) await pacer.wait("");
+      for await (const name of walkNames(this.#runtime, replica)) {
         const entity = replica.glance(name)!;
         if (entity.stateBytes > 0 && !name.startsWith("latticework.")) this.loadedCount += 1;
         yield entity;

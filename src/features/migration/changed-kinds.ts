@@ -5,6 +5,7 @@
 import { splitEntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
 import { describedKind, describedTag, tagOf } from "../../state/crdt/field-tag.ts";
 import type { Entity } from "../../state/entity.ts";
 
@@ -12,21 +13,21 @@ import type { Entity } from "../../state/entity.ts";
 const sampleSize = 100;
 
 /** Describes each such field in a sample of the keys that this node leads. */
-export async function changedKindsOf({ partitions, registry, pacer }: Runtime): Promise<string[]> {
+export async function changedKindsOf(runtime: Runtime): Promise<string[]> {
+  const { partitions, registry } = runtime;
   const found = new Set<string>();
   const counts = new Map<string, number>();
   const isWanted = (name: string): boolean =>
     registry.has(name) && (counts.get(name) ?? 0) < sampleSize;
   for (const [, replica] of partitions.held()) {
     if (replica.role !== "primary" || ![...replica.functionNames()].some(isWanted)) continue;
-    for (const name of [...replica.entityNames()]) {
+    for await (const name of walkNames(runtime, replica)) {
       const { functionName } = splitEntityName(name);
       if (!isWanted(functionName) || replica.stateBytes(name) === 0) continue;
       counts.set(functionName, (counts.get(functionName) ?? 0) + 1);
       const entity = replica.glance(name);
       if (entity) for (const one of changedIn(entity, registry.find(functionName))) found.add(one);
     }
-    if (pacer.mustWait()) await pacer.wait("");
   }
   return [...found];
 }

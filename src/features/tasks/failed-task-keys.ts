@@ -1,10 +1,10 @@
 /** Tracks the entities with failed tasks that this node leads, and removes tasks after their week. */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { LedKeys } from "../../model/led-keys.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 import type { Entity } from "../../state/entity.ts";
-import { LedEntities } from "../timers/led-entities.ts";
 import { FailedTasks, failedTasksOf } from "./failed-tasks.ts";
 import type { TaskTurns } from "./task-turns.ts";
 
@@ -16,8 +16,7 @@ const trimRetryMs = 60_000;
 export class FailedTaskKeys {
   readonly #runtime: Runtime;
   /** The job that trims each entity's failed tasks. */
-  readonly #jobs = new Map<EntityName, Job>();
-  readonly #byPartition = new LedEntities();
+  readonly #jobs = new LedKeys<Job>();
   readonly #trims: WorkQueue<EntityName>;
 
   constructor(runtime: Runtime, turns: TaskTurns) {
@@ -27,7 +26,7 @@ export class FailedTaskKeys {
       void turns
         .change(name, "", (_, draft) => new FailedTasks(draft.failedTaskRecords).trim(clusterNow()))
         .catch(() => {
-          const job = this.#jobs.get(name);
+          const job = this.#jobs.get(runtime.partitions.partitionOf(name), name);
           if (job !== undefined) scheduler.at(clusterNow() + trimRetryMs, job);
         })
         .then(ended);
@@ -38,28 +37,23 @@ export class FailedTaskKeys {
     const { name, hasFailedTasks } = entity;
     if (!hasFailedTasks && this.#jobs.size === 0) return;
     const { scheduler, clusterNow } = this.#runtime;
+    const known = this.#jobs.get(partition, name);
     if (hasFailedTasks && !this.#runtime.isHeld() && !entity.hasExpired(clusterNow())) {
-      const job = this.#jobs.get(name) ?? { ...newJob(() => this.#trim(name)), isUpkeep: true };
-      this.#jobs.set(name, job);
-      this.#byPartition.add(partition, name);
+      const job = known ?? { ...newJob(() => this.#trim(name)), isUpkeep: true };
+      this.#jobs.set(partition, name, job);
       scheduler.at(failedTasksOf(entity, clusterNow()).trimAt, job);
-    } else if (this.#jobs.has(name)) {
-      this.#byPartition.delete(partition, name);
-      this.#forget(name);
+    } else if (known !== undefined) {
+      this.#jobs.delete(partition, name);
+      scheduler.cancel(known);
     }
   }
 
   partitionEnded(partition: PartitionId): void {
-    for (const name of this.#byPartition.take(partition)) this.#forget(name);
+    for (const job of this.#jobs.take(partition)) this.#runtime.scheduler.cancel(job);
   }
 
   #trim(name: EntityName): void {
     this.#trims.add(name, name, false);
     this.#trims.run();
-  }
-
-  #forget(name: EntityName): void {
-    this.#runtime.scheduler.cancel(this.#jobs.get(name)!);
-    this.#jobs.delete(name);
   }
 }

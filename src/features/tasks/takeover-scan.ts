@@ -7,6 +7,7 @@ import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
+import { namesInSlices } from "../../runtime/scheduler/walk-keys.ts";
 import type { Entity } from "../../state/entity.ts";
 
 /** The pace at which packed keys are read for their tasks, in bytes. */
@@ -66,12 +67,10 @@ export class TakeoverScan {
   /** Reads a partition's keys with tasks, and yields the cost of each step in bytes. */
   *#read(partition: PartitionId, replica: Replica<Entity>): Generator<number, undefined> {
     const names: EntityName[] = [];
-    let count = 0;
-    for (const name of [...replica.entityNames()]) {
-      if (hasTasks(replica, name)) names.push(name);
-      if (++count % keysPerStep === 0) yield keysPerStep * skipBytes;
+    for (const slice of namesInSlices(replica, keysPerStep)) {
+      names.push(...slice.filter((name) => hasTasks(replica, name)));
+      yield slice.length * skipBytes;
     }
-    yield (count % keysPerStep) * skipBytes;
     for (const name of names) {
       const entity = this.#finder.isKnown(partition, name) ? undefined : replica.glance(name);
       if (entity === undefined || !(entity.hasTasks || entity.hasFailedTasks)) continue;

@@ -9,6 +9,7 @@ import { isLive } from "../../membership/member.ts";
 import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { LedKeys } from "../../model/led-keys.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
 import { notQueued } from "../../runtime/scheduler/due-queue.ts";
@@ -17,7 +18,6 @@ import type { Job } from "../../runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
-import { LedEntities } from "../timers/led-entities.ts";
 import { canCall, codeOf } from "./context.ts";
 import { onEndFailure, type KeptError } from "./handler-errors.ts";
 import { reportLostTasks, seenTasksOf, type SeenTask } from "./lost-tasks.ts";
@@ -100,7 +100,7 @@ export class TaskDriver {
   /** The calls of missing handlers since the code last changed, by entity and task token. */
   readonly #missingCalls = new Map<EntityWithTasks, Map<string, MissingCall>>();
   readonly #led = new Map<EntityName, EntityWithTasks>();
-  readonly #byPartition = new LedEntities();
+  readonly #byPartition = new LedKeys<EntityWithTasks>();
   /** The claims whose heartbeats are monitored, by entity and claim id. */
   readonly #watched = new Map<EntityWithTasks, ReadonlyMap<string, Watched>>();
   /**
@@ -181,7 +181,7 @@ export class TaskDriver {
     let led = this.#led.get(name);
     if (led === undefined) {
       this.#led.set(name, (led = new EntityWithTasks(name, this.#look)));
-      this.#byPartition.add(partition, name);
+      this.#byPartition.set(partition, name, led);
     }
     return led;
   }
@@ -191,7 +191,7 @@ export class TaskDriver {
    * report to the new primary.
    */
   partitionEnded(partition: PartitionId): void {
-    for (const name of this.#byPartition.take(partition)) this.#forget(this.#led.get(name)!);
+    for (const led of this.#byPartition.take(partition)) this.#forget(led);
   }
 
   /** Returns the error that keeps a task from going on, if it is stuck. */

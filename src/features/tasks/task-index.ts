@@ -4,10 +4,10 @@
  * are summarised in the background or before a read, rather than at every commit.
  */
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { LedKeys } from "../../model/led-keys.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { FeatureMetric } from "../../runtime/hooks.ts";
 import type { Entity } from "../../state/entity.ts";
-import { LedEntities } from "../timers/led-entities.ts";
 import { failedTasksOf } from "./failed-tasks.ts";
 import { StoredTask, taskRecordsOf } from "./stored-task.ts";
 import type { TakeoverScan } from "./takeover-scan.ts";
@@ -34,7 +34,7 @@ export class TaskIndex {
   readonly #runtime: Runtime;
   readonly #driver: TaskDriver;
   readonly #takeover: TakeoverScan;
-  readonly #led = new LedEntities();
+  readonly #led = new LedKeys<EntityName>();
   readonly #groups = new Map<string, TaskGroup>();
   /** The entities whose summaries are out of date. */
   readonly #changed = new Set<EntityName>();
@@ -55,12 +55,12 @@ export class TaskIndex {
   }
 
   has(partition: PartitionId, name: EntityName): boolean {
-    return this.#led.has(partition, name);
+    return this.#led.get(partition, name) !== undefined;
   }
 
   /** Summarises an inherited entity at once, so that it need not be read again. */
   entityFound(partition: PartitionId, entity: Entity): void {
-    this.#led.add(partition, entity.name);
+    this.#led.set(partition, entity.name, entity.name);
     const work = this.#update(entity.name, entity);
     while (work.next().done !== true);
   }
@@ -73,9 +73,9 @@ export class TaskIndex {
 
   entityChanged(partition: PartitionId, { name, hasTasks, hasFailedTasks }: Entity): void {
     if (hasTasks || hasFailedTasks) {
-      this.#led.add(partition, name);
+      this.#led.set(partition, name, name);
       this.invalidate(name);
-    } else if (this.#led.has(partition, name)) {
+    } else if (this.#led.get(partition, name) !== undefined) {
       this.#led.delete(partition, name);
       this.#remove(name);
     }
@@ -173,7 +173,7 @@ export class TaskIndex {
   *#update(name: EntityName, given?: Entity): Generator<undefined> {
     const { partitions, expiryNow } = this.#runtime;
     const partition = partitions.partitionOf(name);
-    if (!this.#led.has(partition, name)) return;
+    if (this.#led.get(partition, name) === undefined) return;
     const entity = given ?? partitions.replica(partition)?.glance(name);
     const { functionName } = splitEntityName(name);
     const found = new Map<string, { tasks: TaskSummary[]; isHandled: boolean }>();
@@ -189,7 +189,7 @@ export class TaskIndex {
       add(failedSummaryOf(name, failed, task), task.isHandled);
       yield;
     }
-    if (!this.#led.has(partition, name)) return;
+    if (this.#led.get(partition, name) === undefined) return;
     this.#remove(name);
     if (found.size > 0 && entity?.expireAt !== undefined) this.#expiries.set(name, entity.expireAt);
     if (failed.droppedCount > 0) this.dropped.set(name, failed.droppedCount);

@@ -11,6 +11,7 @@ import { majority } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { LedKeys } from "../../model/led-keys.ts";
 import { parkCall } from "../../runtime/outbox/record-failures.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -18,7 +19,6 @@ import { Entity } from "../../state/entity.ts";
 import { noTimers, type EntityTimer } from "../../state/envelope/timers.ts";
 import { HeldTimers } from "./held-timers.ts";
 import { Leases } from "./leases.ts";
-import { LedEntities } from "./led-entities.ts";
 import { callOfTimer } from "./timer-turn.ts";
 
 /**
@@ -50,7 +50,7 @@ export class TimerDriver {
   readonly delivery: TimerDelivery;
   readonly #runtime: Runtime;
   /** The entities whose timers have been passed to `delivery`. */
-  readonly #told = new LedEntities();
+  readonly #told = new LedKeys<EntityName>();
   readonly #rules: TimerRule[] = [];
   readonly #held: HeldTimers;
   readonly #leases: Leases;
@@ -112,12 +112,12 @@ export class TimerDriver {
     let present = entity.timers;
     for (const rule of this.#rules) present = rule.timersOf(entity, present);
     // Fast path: most entities have none.
-    if (present.length === 0 && this.#told.isEmpty) return;
+    if (present.length === 0 && this.#told.size === 0) return;
     const { name } = entity;
     const timers = this.#held.has(name) || this.#runtime.isHeld() ? noTimers : present;
-    if (timers.length === 0 && !this.#told.has(partition, name)) return;
+    if (timers.length === 0 && this.#told.get(partition, name) === undefined) return;
     this.delivery.update(name, this.#leases.free(name, timers));
-    if (timers.length > 0) this.#told.add(partition, name);
+    if (timers.length > 0) this.#told.set(partition, name, name);
     else this.#told.delete(partition, name);
   }
 

@@ -92,8 +92,8 @@ type Answer = HttpAnswer | Promise<HttpAnswer>;
 type Page = (node: LatticeNode, request: AdmittedRequest, words: readonly string[]) => Answer;
 
 const questions: Readonly<Record<string, Page>> = {
-  status: (node, { principal }) =>
-    json(new Visibility(principal, node.registry).status(node.status())),
+  status: async (node, { principal }) =>
+    json(new Visibility(principal, node.registry).status(await node.pacedStatus())),
   functions: (node) => json(node.functions()),
   fields: (node, _, [name = ""]) => json(fieldTypesOf(node.registry.find(name))),
   stats: (node, request) => json(statsFor(node, request)),

@@ -47,10 +47,7 @@ export async function* forwardedLines(
   options: LineOptions,
   holder: NodeId,
 ): AsyncGenerator<string, void> {
-  const leader = holder === "" ? parts.routes.primaryOf(partition) : holder;
-  if (leader === "") {
-    throw new LatticeError("unavailable", `partition ${partition} has no leader`);
-  }
+  const leader = holder === "" ? parts.requests.primaryOf(partition) : holder;
   const id = parts.foundation.platform.ids.unique();
   const decoder = new TextDecoder();
   const isWanted = (): boolean => !parts.isStopped;

@@ -13,7 +13,6 @@ import { jobsFeature } from "../../features/jobs/feature.ts";
 import type { AdmittedJob } from "../../features/jobs/job-turn.ts";
 import { checkRemoved, stepOperation } from "../../features/jobs/step.ts";
 import { noBytes } from "../../model/empty.ts";
-import { LatticeError } from "../../model/error.ts";
 import {
   deletesFunction,
   type Job,
@@ -148,13 +147,8 @@ function forward(node: LatticeNode, step: AdmittedJob & JobStep): Promise<StepRe
   const { routes, requests } = node.parts;
   const { partition } = step;
   if (partition >= routes.partitionCount) throw invalid("job", `no partition ${partition}`);
-  const primary = routes.primaryOf(partition);
-  if (primary === "")
-    throw new LatticeError("unavailable", `partition ${partition} has no primary`);
-  return requests.ask(primary, stepOperation, step, {
-    timeoutMs: stepTimeoutMs(node, step),
-    isWanted: () => routes.primaryOf(partition) === primary,
-  });
+  const timeoutMs = stepTimeoutMs(node, step);
+  return requests.askPrimary(partition, stepOperation, step, { timeoutMs });
 }
 
 function stepTimeoutMs({ registry }: LatticeNode, { functionName }: AdmittedJob): number {

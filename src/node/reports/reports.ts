@@ -13,7 +13,7 @@ import type { FeatureReports } from "../../runtime/hooks.ts";
 import { isLoopbackHost } from "../../transport/loopback.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { forgetOnceLeft } from "../retirement.ts";
-import type { NodeStatus } from "../status.ts";
+import type { NodeFigures, NodeStatus } from "../status.ts";
 import { underReplicated } from "../under-replicated.ts";
 import { comparedStateOf } from "./compared-state.ts";
 import { DemandGauge } from "./demand-gauge.ts";
@@ -25,7 +25,8 @@ import { taskCountsOf, taskPageOf, type TaskQuery } from "./task-list.ts";
 
 /** The methods of the node that reports need in addition to its parts. */
 interface Life {
-  status(): NodeStatus;
+  figures(): NodeFigures;
+  pacedStatus(): Promise<NodeStatus>;
   drain(): Promise<void>;
 }
 
@@ -113,7 +114,7 @@ function reportersOf(parts: NodeParts, life: Life) {
   return {
     health: async () => ({
       lackingCount: await lackingCountOf(parts),
-      status: life.status(),
+      status: await life.pacedStatus(),
       held: heldBy(parts),
       upMs: clock.now() - startedAt,
       loopDelayMs: parts.cluster.loopDelaysMs.at(-1) ?? 0,
@@ -150,7 +151,7 @@ function reportersOf(parts: NodeParts, life: Life) {
       taskDetailOf(parts, JSON.parse(wanted) as WantedTask),
     demand: async () => ({
       demand: demand.report(),
-      isWhole: life.status().indexBuilds === undefined && (await lackingCountOf(parts)) === 0,
+      isWhole: life.figures().indexBuilds === undefined && (await lackingCountOf(parts)) === 0,
     }),
     ping: () => true,
     roundTrips: (nodes: readonly NodeId[]) =>

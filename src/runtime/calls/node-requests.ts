@@ -7,7 +7,7 @@ import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { assert } from "../../model/assert.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId } from "../../model/ids.ts";
+import type { NodeId, PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
@@ -18,6 +18,7 @@ import type { Defects } from "../diagnostics/defects.ts";
 import { sessionLimitWarning, warnOnce } from "../diagnostics/warn-once.ts";
 import type { Links } from "../links/links.ts";
 import { answering, type NodeRequest, type Operations, type RequestName } from "../operations.ts";
+import type { Routes } from "../cluster/routes.ts";
 import type { Attempts } from "./attempts.ts";
 import type { Detours } from "./detours.ts";
 import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
@@ -29,6 +30,7 @@ export interface NodeRequestsOptions {
   readonly defects: Defects;
   readonly logger: Logger;
   readonly links: Pick<Links, "link" | "upLinks">;
+  readonly routes: Pick<Routes, "primaryOf">;
   readonly attempts: Attempts;
   readonly operations: Operations;
   readonly detours: Pick<Detours, "nodes" | "via">;
@@ -87,6 +89,25 @@ export class NodeRequests {
         ? this.#send(node, request).then(decodeValue)
         : this.#sendVia(via, node, request);
     return answer as Promise<Answer>;
+  }
+
+  /** Like `ask`, to the primary of a partition. It gives up as soon as another node leads the partition. */
+  async askPrimary<Input, Answer>(
+    partition: PartitionId,
+    operation: RequestName<Input, Answer>,
+    input: NoInfer<Input>,
+    { timeoutMs }: Pick<AskOptions, "timeoutMs">,
+  ): Promise<Answer> {
+    const primary = this.primaryOf(partition);
+    const isWanted = (): boolean => this.#options.routes.primaryOf(partition) === primary;
+    return this.ask(primary, operation, input, { timeoutMs, isWanted });
+  }
+
+  /** @throws LatticeError `unavailable` if no primary of the partition is known */
+  primaryOf(partition: PartitionId): NodeId {
+    const primary = this.#options.routes.primaryOf(partition);
+    if (primary !== "") return primary;
+    throw new LatticeError("unavailable", `partition ${partition} has no primary`);
   }
 
   /** Sends a request without input to a node by way of another, to see whether that works. */

@@ -13,6 +13,7 @@ import type { Entity } from "../../state/entity.ts";
 import type { HookLists } from "../hooks.ts";
 import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
 import { newJob, type Job, type Scheduler } from "../scheduler/scheduler.ts";
+import { namesInSlices } from "../scheduler/walk-keys.ts";
 import type { Partitions } from "./partitions.ts";
 
 const scanPeriodMs = 60_000;
@@ -42,8 +43,8 @@ interface Led {
   readonly firstWork: Job;
   /** During the takeover, the packed keys that are sorted into dormant and due. Later, all are. */
   sorted: Set<EntityName> | undefined;
-  /** The keys that the scan under way has yet to visit. */
-  unscanned: Iterator<EntityName, undefined> | undefined;
+  /** The slices of keys that the scan under way has yet to visit. */
+  unscanned: Iterator<readonly EntityName[], void> | undefined;
   /** Whether a scan has to begin, after the one under way. */
   isScanDue: boolean;
 }
@@ -91,13 +92,14 @@ export class DormantKeys {
     };
     this.#led.set(partition, led);
     const replica = this.#options.partitions.replica(partition);
-    let count = 0;
-    for (const name of [...(replica?.entityNames() ?? [])]) {
-      const entity = replica!.awakeEntity(name);
-      const summary = entity || isSorted(led, name) ? undefined : replica!.knownSummary(name);
-      if (entity !== undefined) this.#announce(partition, entity);
-      else if (summary !== undefined) this.packed(partition, name, summary);
-      if (++count % this.#sliceKeys === 0) yield;
+    for (const names of namesInSlices(replica, this.#sliceKeys)) {
+      for (const name of names) {
+        const entity = replica!.awakeEntity(name);
+        const summary = entity || isSorted(led, name) ? undefined : replica!.knownSummary(name);
+        if (entity !== undefined) this.#announce(partition, entity);
+        else if (summary !== undefined) this.packed(partition, name, summary);
+      }
+      if (names.length === this.#sliceKeys) yield;
     }
     led.sorted = undefined;
   }
@@ -154,16 +156,13 @@ export class DormantKeys {
     if (led.unscanned === undefined) {
       this.#cancelJobs(led);
       led.isScanDue = false;
-      led.unscanned = [...(replica?.entityNames() ?? [])].values();
+      led.unscanned = namesInSlices(replica, this.#sliceKeys);
     }
-    let count = 0;
-    for (; led.unscanned !== undefined && count < this.#sliceKeys; count++) {
-      const name = led.unscanned.next().value;
-      if (name === undefined) led.unscanned = undefined;
-      else this.#wakeIfDue(led, name, replica?.knownSummary(name));
-    }
+    const names = led.unscanned.next().value ?? [];
+    if (names.length < this.#sliceKeys) led.unscanned = undefined;
+    for (const name of names) this.#wakeIfDue(led, name, replica?.knownSummary(name));
     if (led.unscanned !== undefined || led.isScanDue) this.#scans.add(led);
-    return led.unscanned === undefined ? count : scanPace.sliceSize;
+    return led.unscanned === undefined ? names.length : scanPace.sliceSize;
   }
 
   #wakeIfDue(led: Led, name: EntityName, summary: EntitySummary | undefined): void {

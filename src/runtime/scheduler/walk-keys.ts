@@ -1,6 +1,6 @@
-/** Visits the keys of one function in a partition that this node leads, without holding up calls. */
+/** Visits the keys of a partition without holding up calls. */
 import { bisect } from "../../model/bisect.ts";
-import type { PartitionId } from "../../model/ids.ts";
+import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { sortInSteps } from "../../model/sort-in-steps.ts";
 import { limits } from "../../replication/timing.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -8,6 +8,34 @@ import { keptBetweenSteps, ledReplica, type Walking } from "./kept-between-steps
 
 /** How many keys a feature may visit in one step. */
 export const sliceKeys: number = limits.sliceKeys;
+
+/** A replica, or `undefined` if this node has none of the partition. */
+type Copy = { entityNames(): Iterable<EntityName> } | undefined;
+
+/** Yields the names that a copy has at the first step, in slices. This is for work that paces itself. */
+export function* namesInSlices(copy: Copy, size = sliceKeys): Generator<EntityName[], void> {
+  const names = [...(copy?.entityNames() ?? [])];
+  for (let from = 0; from < names.length; from += size) yield names.slice(from, from + size);
+}
+
+/**
+ * Yields the names with a prefix that a copy has at the first step, in no order, and lets calls run in
+ * between. The time that the caller spends on a name counts too. The key may be gone by its turn.
+ */
+export async function* walkNames(
+  { pacer }: Pick<Walking, "pacer">,
+  copy: Copy,
+  prefix = "",
+): AsyncGenerator<EntityName, void> {
+  const [functionName = ""] = prefix.split("/");
+  for (const names of namesInSlices(copy)) {
+    if (pacer.mustWait()) await pacer.wait(functionName);
+    for (const name of names.filter((one) => one.startsWith(prefix))) {
+      yield name;
+      if (pacer.mustWait()) await pacer.wait(functionName);
+    }
+  }
+}
 
 export interface KeyRange {
   readonly functionName: string;
@@ -18,7 +46,7 @@ export interface KeyRange {
 }
 
 /**
- * Yields each key with its committed state, which is valid until the next `await`. Cold keys stay
+ * Yields the keys of one function in a led partition, in order. Each comes with its committed state, which is valid until the next `await`. Cold keys stay
  * cold. Expired and deleted keys are included; keys created during the walk are not, and those created
  * since the walk that it continues may not be. The time that the caller spends on a key counts
  * towards the slice after which the walk lets calls run.

@@ -5,7 +5,7 @@ import type { EntityName, PartitionId } from "../../../model/ids.ts";
 import { hybridTimeToMs } from "../../../model/time.ts";
 import { sharesAtStart } from "../../../model/memory-shares.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
-import { sliceKeys } from "../../../runtime/scheduler/walk-keys.ts";
+import { namesInSlices } from "../../../runtime/scheduler/walk-keys.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Filling, Founding } from "../../../runtime/keeper.ts";
 import { outboxCaller, outboxSender } from "../../../runtime/outbox/outbox-caller.ts";
@@ -223,9 +223,8 @@ async function visitKeys(
 ): Promise<void> {
   for (const partition of Object.keys(filling.replicas).map(Number)) {
     const replica = filling.replicas[partition]!;
-    const names = [...replica.entityNames()];
-    for (let from = 0; from < names.length; from += sliceKeys) {
-      for (const name of names.slice(from, from + sliceKeys)) visit(replica, name, partition);
+    for (const names of namesInSlices(replica)) {
+      for (const name of names) visit(replica, name, partition);
       await filling.room();
     }
   }

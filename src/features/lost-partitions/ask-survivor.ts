@@ -1,6 +1,6 @@
 /** Asks the primary of a partition that has survived. */
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId } from "../../model/ids.ts";
+import type { PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 
@@ -8,14 +8,14 @@ import type { RequestName } from "../../runtime/operations.ts";
 const timeoutMs = 3_600_000;
 
 /** @throws LatticeError `unavailable` for any failure, since the primary may be changing just now */
-export async function askPrimary<Input, Answer>(
+export async function askSurvivor<Input, Answer>(
   { requests }: Pick<Runtime, "requests">,
-  node: NodeId,
+  partition: PartitionId,
   request: RequestName<Input, Answer>,
   input: NoInfer<Input>,
 ): Promise<Answer> {
   try {
-    return await requests.ask(node, request, input, { timeoutMs });
+    return await requests.askPrimary(partition, request, input, { timeoutMs });
   } catch (cause) {
     const why = `the other partitions must have their primaries first: ${(cause as Error).message}`;
     throw new LatticeError("unavailable", why, { cause });
