@@ -846,7 +846,7 @@ export const verbs: readonly Verb[] = [
       },
       {
         flags: "--column <name=type>",
-        says: "rows: read a column as text, number, boolean, time, time@ZONE, json or an array such as text[], or skip it; repeatable",
+        says: "rows: read a column as text, number, boolean, time, time@ZONE, bytes, json or an array such as text[], or skip it; repeatable",
         isList: true,
       },
       { flags: "--decimal <mark>", says: "rows: the decimal mark, . or ," },

@@ -3,6 +3,8 @@ export interface FieldTypes {
   readonly fields: Readonly<Record<string, FieldType>>;
   /** The `json` fields that hold arrays. Nodes of 0.4.0 do not report them. */
   readonly arrays?: readonly string[];
+  /** The `json` fields that hold bytes. Nodes of 0.7.0 do not report them. */
+  readonly bytes?: readonly string[];
   /**
    * The entries of `fields` that lie within a record, such as `profile.name`, with both parts of
    * their names.

@@ -20,6 +20,7 @@ export function fieldTypesOf({ shape, code }: RegisteredFunction): FieldTypes {
   return {
     fields: Object.fromEntries([...kinds].map(([name, kind]) => [name, typeOf(kind)])),
     arrays: [...kinds].filter(([, kind]) => holdsArray(kind)).map(([name]) => name),
+    bytes: [...kinds].filter(([, kind]) => holdsBytes(kind)).map(([name]) => name),
     ...(paths.size > 0 && { paths: Object.fromEntries(paths) }),
     migrates: code.migrates,
   };
@@ -28,6 +29,10 @@ export function fieldTypesOf({ shape, code }: RegisteredFunction): FieldTypes {
 function holdsArray(kind: AnyKind): boolean {
   if (kind.kind === "register") return Array.isArray((kind as RegisterKind<unknown>).default);
   return kind.kind === "set" || kind.kind === "list";
+}
+
+function holdsBytes(kind: AnyKind): boolean {
+  return kind.kind === "register" && (kind as RegisterKind<unknown>).default instanceof Uint8Array;
 }
 
 const byKind: Partial<Record<KindName, FieldType>> = {

@@ -1,12 +1,13 @@
 /** Converts the text of a CSV cell to a value. What can be read in two ways is refused, or reported. */
 import { checkJsonNumbers } from "../../../codec/json-numbers.ts";
+import { valueToJson } from "../../../codec/value-json.ts";
 import { falseWords, trueWords } from "../../csv.ts";
 import { CellError, type CellRemark } from "./cell-remarks.ts";
 import { depthMax, postgresArrayIn, type ArrayItem } from "./postgres-array.ts";
 import type { Cell } from "./csv-records.ts";
 import { isTime, timeOf, type Zone } from "./times.ts";
 
-export const cellTypes = ["text", "number", "boolean", "time", "json"] as const;
+export const cellTypes = ["text", "number", "boolean", "time", "bytes", "json"] as const;
 export type ItemType = (typeof cellTypes)[number] | "unknown";
 export type CellType = ItemType | `${ItemType}[]`;
 export type DecimalMark = "." | ",";
@@ -42,6 +43,8 @@ export function valueOf(cell: Cell, type: CellType, options: CellOptions): unkno
       return booleanOf(text);
     case "time":
       return timeOf(text, options);
+    case "bytes":
+      return bytesOf(text);
     case "json":
       return jsonOf(text);
     case "unknown":
@@ -61,7 +64,7 @@ function untypedOf(text: string, options: CellOptions): string {
       "may be text or not, and the field starts as null",
       `add ${types}`,
     );
-  warnOfTimes(trimmed, options);
+  warnOfLookalikes(trimmed, options);
   if (/^(?:null|NaN|".*")$/.test(trimmed))
     options.warn?.({
       text,
@@ -71,16 +74,23 @@ function untypedOf(text: string, options: CellOptions): string {
   return text;
 }
 
-/** Warns if a value of no stated type is a text that looks like a time, or an array of such texts. */
-export function warnOfTimes(value: unknown, { warn }: CellOptions): void {
+/** The types that dumps print as texts, which only their form tells from other texts. */
+const lookalikes = [
+  { fits: isTime, type: "time", noun: "a time", storedAs: "milliseconds" },
+  { fits: isBytea, type: "bytes", noun: "bytes", storedAs: "a Uint8Array" },
+];
+
+/** Warns if a value of no stated type is a text that looks like a time or bytes, or an array of such texts. */
+export function warnOfLookalikes(value: unknown, { warn }: CellOptions): void {
   const text: unknown = [value].flat(depthMax).find((item) => item !== null);
-  if (typeof text !== "string" || !isTime(text)) return;
+  if (typeof text !== "string") return;
   const array = Array.isArray(value) ? "[]" : "";
-  warn?.({
-    text,
-    finding: "is kept as text, but may be a time",
-    advice: `add --column NAME=text${array} to confirm, or --column NAME=time${array} for milliseconds (with --replace, once the keys exist)`,
-  });
+  for (const { type, noun, storedAs } of lookalikes.filter(({ fits }) => fits(text)))
+    warn?.({
+      text,
+      finding: `is kept as text, but may be ${noun}`,
+      advice: `add --column NAME=text${array} to confirm, or --column NAME=${type}${array} for ${storedAs} (with --replace, once the keys exist)`,
+    });
 }
 
 function isMissing({ text, isQuoted }: Cell, mayBeText: boolean, options: CellOptions): boolean {
@@ -173,6 +183,22 @@ function booleanOf(text: string): boolean {
   throw new CellError(text, "is not true or false, t or f, yes or no, 1 or 0");
 }
 
+/** Whether a text has the form in which PostgreSQL prints a `bytea`, unless it is told otherwise. */
+export function isBytea(text: string): boolean {
+  return text.length % 2 === 0 && /^\\x[\da-f]*$/i.test(text);
+}
+
+/** Reads bytes as PostgreSQL prints them, or as an export and `find --csv` do. */
+function bytesOf(text: string): unknown {
+  if (isBytea(text)) return valueToJson(Buffer.from(text.slice(2), "hex"));
+  if (/^\{\s*"\$bytes"\s*:\s*"[^"]*"\s*\}$/.test(text)) return jsonOf(text);
+  throw new CellError(
+    text,
+    'is not bytes, such as \\x01ff or {"$bytes":"Af8="}',
+    "dump a bytea as CSV or JSON, with bytea_output set to hex, or keep the value with --column NAME=text or =json",
+  );
+}
+
 /** @throws CellError if the text is not JSON, or has a number that parsing would change */
 export function jsonOf(text: string): unknown {
   let json: unknown;
@@ -207,7 +233,7 @@ function arrayOf(text: string, itemType: ItemType, options: CellOptions): unknow
     return valueOf({ ...item, isQuoted: true }, type, itemOptions) ?? null;
   };
   const values = items.map(converted);
-  if (itemType === "unknown") warnOfTimes(values, options);
+  if (itemType === "unknown") warnOfLookalikes(values, options);
   return values;
 }
 

@@ -77,11 +77,8 @@ export function keyNamesOf({ key }: RowFlags): readonly string[] {
 }
 
 /** @throws UsageError unless there is one key column, and every other column has its own field */
-export function columnsOf(
-  header: Header,
-  { fields, arrays, paths = {} }: FieldTypes,
-  flags: RowFlags,
-): readonly Column[] {
+export function columnsOf(header: Header, types: FieldTypes, flags: RowFlags): readonly Column[] {
+  const { fields, paths = {} } = types;
   const key = keyIn(header, flags);
   const statements = new Map(flags.column?.map((statement) => parsed(statement, header)));
   const nullable = new Set(flags.nullable?.map((name) => columnFor("--nullable", name, header)));
@@ -108,9 +105,20 @@ export function columnsOf(
       throw refusal(`is the second column for ${field}`);
     if (type === "table") throw refusal("is a table, which only the lines of an export can fill");
     taken.push(field);
-    const isArray = arrays?.includes(field) === true;
-    return { ...column, field: { name: field, type: stated ?? (isArray ? "unknown[]" : type) } };
+    return {
+      ...column,
+      field: { name: field, type: stated ?? narrowTypeOf(field, types) ?? type },
+    };
   });
+}
+
+/** The type of a `json` field of which the nodes know more. */
+function narrowTypeOf(
+  field: string,
+  { arrays = [], bytes = [] }: FieldTypes,
+): CellType | undefined {
+  if (arrays.includes(field)) return "unknown[]";
+  return bytes.includes(field) ? "bytes" : undefined;
 }
 
 function keyIn({ line, names }: Header, flags: RowFlags): string {

@@ -1,13 +1,14 @@
 /** Converts a member of a row in JSON to the value of a field. */
 import {
+  isBytea,
   jsonOf,
   valueOf,
-  warnOfTimes,
+  warnOfLookalikes,
   type CellOptions,
   type CellType,
   type ItemType,
 } from "./cells.ts";
-import { partsOf } from "./json-text.ts";
+import { isJson, partsOf } from "./json-text.ts";
 import { depthMax } from "./postgres-array.ts";
 
 /**
@@ -19,16 +20,36 @@ import { depthMax } from "./postgres-array.ts";
 export function valueOfJson(json: string, type: CellType, options: CellOptions): unknown {
   if (json === "null") return undefined;
   const isArray = json.startsWith("[");
-  if (type === "json" || (type === "json[]" && isArray)) return jsonOf(json);
+  if (type === "json") return unwrapped(jsonOf(json), options);
+  if (type === "json[]" && isArray)
+    return (jsonOf(json) as unknown[]).map((item) => unwrapped(item, options));
   if (type === "unknown" || (type === "unknown[]" && isArray)) {
     const value = jsonOf(json);
-    warnOfTimes(value, options);
+    warnOfLookalikes(value, options);
     return value;
   }
   if (type.endsWith("[]") && isArray) return itemsOf(json, type.slice(0, -2) as ItemType, options);
   if (json.startsWith('"'))
     return valueOf({ text: JSON.parse(json) as string, isQuoted: true }, type, options);
   return valueOf({ text: json, isQuoted: true }, type, { ...options, decimal: "." });
+}
+
+/**
+ * Parses the object or array that a text column holds. Any other string stays one, because it may be
+ * the value of a column of the type `json`.
+ */
+function unwrapped(value: unknown, options: CellOptions): unknown {
+  if (typeof value !== "string") return value;
+  const [isValid, isCollection] = [isJson(value), /^\s*[[{]/.test(value)];
+  if (isValid && isCollection) return jsonOf(value);
+  if (isValid || isCollection || value === "")
+    options.warn?.({
+      text: value || '""',
+      finding: "is kept as text, because it holds no object or array in JSON",
+      advice: "if the column is JSON in a text, select NAME::json in the dump's query",
+    });
+  else if (isBytea(value)) warnOfLookalikes(value, options);
+  return value;
 }
 
 function itemsOf(json: string, type: ItemType, options: CellOptions, depth = 1): unknown[] {
