@@ -446,3 +446,14 @@ test("--prune deletes what a whole export lacks, asks first, and refuses any oth
   assert.match((await run(to, "import", file, "--prune", "--yes")).stdout, /1 deleted/);
   assert.deepEqual(await keys(), ["ann", "cy"]);
 });
+
+test("an export is newer than the file beside it, even where times have steps of two seconds", async (t) => {
+  const node = await start();
+  t.after(() => node.stop());
+  const file = path.join(folder, "newest.ndjson");
+  await resultOf(node, "export", file);
+  const stepOf = (name: string) => Math.floor(statSync(name).mtimeMs / 2_000);
+  assert.ok(stepOf(`${file}.whole`) < stepOf(file));
+  // A script that deletes old files must not take it long before its export.
+  assert.ok(stepOf(`${file}.whole`) > stepOf(file) - 5);
+});

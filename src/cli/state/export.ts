@@ -67,7 +67,8 @@ async function exportToFile(
     await file.finish();
     const { size } = file;
     const { leftOut } = wanted.unfinished;
-    await markExport(path, wanted.functions.length === 0 && leftOut.unfinished === undefined);
+    const isWhole = wanted.functions.length === 0 && leftOut.unfinished === undefined;
+    await markExport(path, isWhole, terminal);
     const done = isResumed ? "added to" : "in";
     terminal.result(
       { file: path, keys, bytes: size, ...leftOut },

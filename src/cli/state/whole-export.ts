@@ -3,16 +3,34 @@
  * expect nothing but keys. So a file beside it, `FILE.whole`, holds the hash of its text.
  */
 import { createHash } from "node:crypto";
-import { readFile, rm, writeFile } from "node:fs/promises";
+import { readFile, rm, stat, utimes, writeFile } from "node:fs/promises";
+import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import { openText } from "./text-lines.ts";
 
 const advice = "export to a file, without --functions, and keep FILE.whole beside it";
 
-/** Notes whether the export that has just been written has all keys of its cluster. */
-export async function markExport(path: string, isWhole: boolean): Promise<void> {
-  if (isWhole) await writeFile(`${path}.whole`, `${await hashOf(path)}\n`);
-  else await rm(`${path}.whole`, { force: true });
+/** The coarsest step in which a file system counts times, which is that of FAT. */
+const timeStepMs = 2_000;
+
+/**
+ * Notes whether the export that has just been written has all keys of its cluster. The note is dated
+ * before the export, because scripts take the newest file of a folder for the latest export.
+ */
+export async function markExport(
+  path: string,
+  isWhole: boolean,
+  terminal: Terminal,
+): Promise<void> {
+  const markPath = `${path}.whole`;
+  if (!isWhole) return rm(markPath, { force: true });
+  await writeFile(markPath, `${await hashOf(path)}\n`);
+  const earlier = new Date((await stat(path)).mtimeMs - timeStepMs);
+  // Some mounts refuse to set times, which must not fail an export that is complete.
+  await utimes(markPath, earlier, earlier).catch((error: unknown) => {
+    const warning = `${markPath} is newer than the export, because its time cannot be set: ${(error as Error).message}`;
+    terminal.caveat({ warning }, warning);
+  });
 }
 
 /** @throws UsageError unless the file is a whole export, which may have been compressed since */
