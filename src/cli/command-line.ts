@@ -96,7 +96,11 @@ async function perform(verb: Verb, invocation: Invocation): Promise<void> {
   const terminal = new Terminal(invocation.options["json"] === true);
   try {
     const { run } = await verb.load();
-    process.exitCode = (await run(invocation, terminal)) ?? exitCodes.ok;
+    const code = (await run(invocation, terminal)) ?? exitCodes.ok;
+    process.exitCode = code;
+    // A command that finds a problem has worked, and its result describes the problem.
+    if (code !== exitCodes.ok && code !== exitCodes.unhealthy)
+      terminal.explainFailure(code === exitCodes.unreachable ? "unavailable" : "failed");
   } catch (error) {
     const { isUnknown, reportFailure } = await import("./failure.ts");
     const token = isUnknown(error) ? await terminal.askSecretly("Token: ") : "";

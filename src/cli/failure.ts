@@ -26,12 +26,12 @@ function isOfToken({ code, function: name }: LatticeError): boolean {
 
 export function reportFailure(error: unknown, terminal: Terminal): ExitCode {
   if (error instanceof UsageError) {
-    say(terminal, "usage", error.message);
+    terminal.error("usage", error.message);
     if (error.next !== undefined) terminal.next(error.next);
     return exitCodes.usage;
   }
   if (error instanceof LatticeError) {
-    say(terminal, error.code, error.message);
+    terminal.error(error.code, error.message);
     if (!terminal.isJson) listIssues(error, terminal);
     if (isUnknown(error) || (isOfToken(error) && !terminal.isJson))
       terminal.comment("Set LATTICEWORK_TOKEN to a token that the cluster accepts.");
@@ -39,7 +39,7 @@ export function reportFailure(error: unknown, terminal: Terminal): ExitCode {
     return exitByCode[error.code] ?? exitCodes.failed;
   }
   const { stack, message } = error instanceof Error ? error : new Error(String(error));
-  say(terminal, "internal", terminal.isJson ? message : (stack ?? message));
+  terminal.error("internal", terminal.isJson ? message : (stack ?? message));
   return exitCodes.failed;
 }
 
@@ -48,9 +48,4 @@ function listIssues({ issues = [] }: LatticeError, terminal: Terminal): void {
   if (issues.length < 2) return;
   for (const { path, message } of issues)
     terminal.comment(printable(`  ${["input", ...path].join(".")}: ${message}`));
-}
-
-function say(terminal: Terminal, code: string, message: string): void {
-  if (terminal.isJson) process.stderr.write(`${JSON.stringify({ error: { code, message } })}\n`);
-  else terminal.comment(`${terminal.paint("red", "✖")} ${code}  ${message}`);
 }

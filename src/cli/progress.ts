@@ -28,13 +28,13 @@ export class Progress {
    * @param share the fraction done, 0 to 1, or `undefined` if the total is unknown
    */
   show(keys: number | undefined, share: number | undefined, label = ""): void {
-    const { isInteractive } = this.#terminal;
+    const { isInteractive, isJson } = this.#terminal;
     const now = performance.now();
     if (now < this.#saidAt + (isInteractive ? redrawMs : lineMs)) return;
     this.#saidAt = now;
     const text = label + this.#textOf(keys, share, now - this.#startedAt);
     if (isInteractive) this.#terminal.progress(text);
-    else this.#terminal.comment(text);
+    else if (!isJson) this.#terminal.comment(text);
   }
 
   #textOf(keys: number | undefined, share: number | undefined, passedMs: number): string {

@@ -1,7 +1,7 @@
 /**
  * The output of commands. Results go to standard output, so that other programs can read them;
- * comments, errors and advice go to standard error. With `--json` there are no comments, and every
- * result is one line of JSON.
+ * comments, errors and advice go to standard error. With `--json` every result is one line of JSON, and
+ * comments are withheld, unless they are needed to explain a failure.
  */
 import { Writable } from "node:stream";
 import { styleText } from "node:util";
@@ -13,11 +13,16 @@ type Style = "bold" | "dim" | "green" | "red" | "yellow";
 const clearScreen = "\u001B[H\u001B[J";
 /** The ANSI sequence that returns the cursor to the start of its line and erases the line. */
 const startOfLine = "\r\u001B[K";
+/** How many withheld comments are kept. The last ones say why a command has failed. */
+const withheldMax = 100;
 
 export class Terminal {
   readonly isJson: boolean;
   /** Whether a progress line is showing, which must be erased before any other output. */
   #isBusy = false;
+  /** The comments that `--json` has kept back. */
+  readonly #withheld: string[] = [];
+  #hasErred = false;
 
   constructor(isJson: boolean) {
     this.isJson = isJson;
@@ -82,6 +87,22 @@ export class Terminal {
   comment(text: string): void {
     this.#settle();
     if (!this.isJson) process.stderr.write(`${text}\n`);
+    else if (this.#withheld.push(text) > withheldMax) this.#withheld.shift();
+  }
+
+  /** Prints the error that ends a command. */
+  error(code: string, message: string): void {
+    if (this.isJson) process.stderr.write(`${JSON.stringify({ error: { code, message } })}\n`);
+    else this.comment(`${this.paint("red", "✖")} ${code}  ${message}`);
+    this.#hasErred = true;
+  }
+
+  /**
+   * Prints the withheld comments as the error of a command that has failed without printing one. So a
+   * failure says as much with `--json` as without it.
+   */
+  explainFailure(code: string): void {
+    if (!this.#hasErred && this.#withheld.length > 0) this.error(code, this.#withheld.join("\n"));
   }
 
   /** Says on standard error what a result does not show: `data` with `--json`, otherwise `text`. */
@@ -96,6 +117,7 @@ export class Terminal {
    * @param before a shell command that must run first
    */
   next(words: readonly string[] | string, before?: string): void {
+    if (this.isJson) return;
     const command = typeof words === "string" ? words : pasteable(words);
     const whole = before === undefined ? command : `${before} && ${command}`;
     this.comment(`${this.paint("dim", "Next:")} ${whole}`);
@@ -103,7 +125,7 @@ export class Terminal {
 
   /** Styles text for standard error, if that shows colours. */
   paint(style: Style, text: string): string {
-    return usesColours(process.stderr) ? styleText(style, text) : text;
+    return !this.isJson && usesColours(process.stderr) ? styleText(style, text) : text;
   }
 }
 

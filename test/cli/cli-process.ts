@@ -1,4 +1,5 @@
 /** The command line as a process, as a shell starts it. */
+import assert from "node:assert/strict";
 import { spawn, type ChildProcess } from "node:child_process";
 import path from "node:path";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
@@ -92,7 +93,13 @@ export class CliProcess {
   }
 }
 
-/** Runs a command to its end. */
-export function runCli(words: readonly string[], surroundings?: Surroundings): Promise<Ended> {
-  return new CliProcess(words, surroundings).ended;
+/** Runs a command to its end. Whatever the test expects of it, it must not fail without a word. */
+export async function runCli(
+  words: readonly string[],
+  surroundings?: Surroundings,
+): Promise<Ended> {
+  const ended = await new CliProcess(words, surroundings).ended;
+  const { how, stdout, stderr } = ended;
+  assert.ok(how === 0 || stdout + stderr !== "", `${words.join(" ")} ended with ${how} in silence`);
+  return ended;
 }

@@ -1,9 +1,11 @@
 /** What the command line says before it does anything. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { freePorts } from "../../scripts/cluster/free-ports.ts";
 import { verbs } from "../../src/cli/verbs.ts";
 import { nameOf } from "../../src/cli/command-line.ts";
 import { runCli } from "./cli-process.ts";
@@ -82,4 +84,19 @@ test("with --json, errors are JSON too", async () => {
   const { how, stdout, stderr } = await runCli(["call", "cart", "items", "--json"]);
   const { error } = JSON.parse(stderr) as { error: { code: string } };
   assert.deepEqual([how, stdout, error.code], [2, "", "usage"]);
+});
+
+test("a command whose node dies as it starts says so, also with --json", async (t) => {
+  const cwd = mkdtempSync(path.join(tmpdir(), "latticework-dying-"));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  writeFileSync(path.join(cwd, "dying.mjs"), 'process.kill(process.pid, "SIGKILL");');
+  const [port] = await freePorts(1, 20_900);
+  for (const command of ["dev dying.mjs --nodes 1", "start dying.mjs --scale 1..1"]) {
+    const words = [...command.split(" "), "--port", String(port), "--json"];
+    const { how, stderr } = await runCli(words, { cwd });
+    assert.match(
+      `${how} ${stderr}`,
+      /^1 \{"error":\{"code":"failed","message":".*SIGKILL.*"\}\}\n$/,
+    );
+  }
 });

@@ -114,6 +114,12 @@ test("a job is not resumed in a restored cluster, which cannot tell its keys fro
   await there("state", "restore", backup);
   const { how, stderr } = await there("each", "account", "add", "10", ...resume.split(" "));
   assert.match(`${how}: ${stderr}`, /^1: .*not part of a backup.*start a new job/);
+  const asJson = await there("each", "account", "add", "10", ...resume.split(" "), "--json");
+  const { error } = JSON.parse(asJson.stderr) as { error: unknown };
+  assert.deepEqual(
+    [asJson.how, asJson.stdout, error],
+    [1, "", { code: "failed", message: stderr.trimEnd() }],
+  );
   assert.deepEqual(await restored.queryMany("account", ["k0", "later"], "euros"), [11, 1]);
 });
 

@@ -70,6 +70,9 @@ test("half a line costs only itself, and is reported", async () => {
   const { stdout, stderr, how } = await usage(file);
   assert.match(stdout, /ann +2,000,000/);
   assert.deepEqual([/torn.ndjson, line 1: no usage event/.test(stderr), how], [true, 1]);
+  const asJson = await usage(file, "--json");
+  assert.match(asJson.stdout, /^\{"rows":.*"unreadable":1\}\n$/);
+  assert.match(asJson.stderr, /^\{"error":.*torn.ndjson, line 1: no usage event.*\}\n$/);
 });
 
 test("mistakes are named", async () => {

@@ -48,9 +48,8 @@ export async function orderRelease(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );
   const interrupted = (): void => {
-    terminal.comment(
-      `Ctrl-C does not stop a ${page} that has reached the cluster: check latticework status before you go on`,
-    );
+    const warning = `Ctrl-C does not stop a ${page} that has reached the cluster: check latticework status before you go on`;
+    terminal.caveat({ warning }, warning);
     process.exit(130);
   };
   process.once("SIGINT", interrupted);

@@ -70,9 +70,8 @@ class Dev implements SupervisorEvents {
     const failure = await this.#nodes.finished;
     this.#watch.close();
     if (failure === undefined) return this.#signalCount > 1 ? exitCodes.failed : exitCodes.ok;
-    if (typeof failure === "number" && failure !== 0) return failure as ExitCode;
     this.#say("red", `a node exited (${String(failure)}) during startup`);
-    return exitCodes.failed;
+    return typeof failure === "number" && failure !== 0 ? (failure as ExitCode) : exitCodes.failed;
   }
 
   async #start(): Promise<void> {

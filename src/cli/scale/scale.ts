@@ -54,6 +54,8 @@ export function runScaled(
       },
       ended: (failure) => {
         clearInterval(measuring);
+        if (failure !== undefined)
+          terminal.comment(`${terminal.paint("red", "✖")} a node ended with ${failure}`);
         resolve(
           Object.values(exitCodes).find((code) => code === (failure ?? 0)) ?? exitCodes.failed,
         );
