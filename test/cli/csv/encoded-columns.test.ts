@@ -83,11 +83,15 @@ test("any bytes are read as PostgreSQL prints them, and as an export does", asyn
   );
 });
 
-test("a field of bytes takes nothing else, unless a flag says so", async () => {
+test("a column that is stated as bytes takes nothing else, but a field that starts as bytes does", async () => {
   for (const value of ["\\x123", "\\x1g", "\\211PNG", "AQID", 12, [1], { $bytes: "AQID", a: 1 }]) {
-    assert.match((await readJson("b", value)).entry as string, /is not bytes.*bytea_output/);
-    assert.deepEqual((await readJson("b", value, "b=json")).entry, user("a", { b: value }));
+    assert.match(
+      (await readJson("b", value, "b=bytes")).entry as string,
+      /is not bytes.*bytea_output/,
+    );
+    assert.deepEqual((await readJson("b", value)).entry, user("a", { b: value }));
   }
+  assert.match((await read(csvOf("b", "\\211PNG")))[0] as string, /is not bytes/);
 });
 
 test("a text that looks like bytes stays a text, and is reported until a flag decides", async () => {

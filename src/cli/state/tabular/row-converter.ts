@@ -85,9 +85,24 @@ interface Entry {
 function fill(entry: Entry, column: Column, valueAs: (type: CellType) => unknown): void {
   const { isKey, isNullable, field, stated } = column;
   if (isKey) entry.key = keyOf(valueAs("text"));
-  if (field !== undefined)
-    entry.state[field.name] = valueAs(field.type) ?? (isNullable ? null : undefined);
-  else if (!isKey && stated !== "skip") checkBlank(valueAs("text"));
+  if (field !== undefined) {
+    const mayBeOther = field.type === "bytes" && stated === undefined;
+    const value = mayBeOther ? bytesOrJson(valueAs) : valueAs(field.type);
+    entry.state[field.name] = value ?? (isNullable ? null : undefined);
+  } else if (!isKey && stated !== "skip") checkBlank(valueAs("text"));
+}
+
+/** Reads a cell for a field that starts as bytes. It may hold other values too, of which the nodes warn. */
+function bytesOrJson(valueAs: (type: CellType) => unknown): unknown {
+  try {
+    return valueAs("bytes");
+  } catch (notBytes) {
+    try {
+      return valueAs("json");
+    } catch {
+      throw notBytes;
+    }
+  }
 }
 
 function keyOf(text: unknown): string {
