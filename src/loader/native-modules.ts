@@ -225,7 +225,15 @@ function needsLoaderNames(source: string): boolean {
   const names = commonJsNames.filter(
     (name) => !isTested(name) && !(testsFormat && !name.startsWith("__")),
   );
-  return freeNames(source, [...names, "import.meta.env"]).length > 0;
+  return takesEnv(source) || freeNames(source, [...names, "import.meta.env"]).length > 0;
+}
+
+/** Whether a module reads `import.meta.env` without spelling it so, as by `const { env } = import.meta`. */
+function takesEnv(source: string): boolean {
+  if (/\bimport\.meta\[(["'`])env\1\]/.test(source)) return true;
+  const pattern = /^\s*\{[^;]*?\}\s*=\s*import\.meta\b(?![.[])/;
+  const declarations = source.split(/\b(?:const|let|var)\b/);
+  return declarations.some((each) => /\benv\b/.test(pattern.exec(each)?.[0] ?? ""));
 }
 
 /**

@@ -676,6 +676,15 @@ export const hooks = `import { readFileSync } from "node:fs";
 
 /** Projects that rely on Node.js itself, which runs them with `hooks` and `--conditions=live`. */
 export const nativeProjects: Readonly<Record<string, readonly [Files, unknown]>> = {
+  "a module that takes env from elsewhere than import.meta": [
+    {
+      "main.mjs": `import n from "virtual:n"; ${computed}
+        const { env } = process
+        const { url } = import.meta
+        export const functions = [n, (await load("virtual:n")).default, "env" in import.meta];`,
+    },
+    [7, 7, false],
+  ],
   "a condition": [
     {
       "main.mjs": `import a from "pay"; import b from "./b.cjs"; ${computed}
@@ -774,6 +783,17 @@ export const lateProjects: Readonly<Record<string, readonly [Files, unknown]>> =
       ...config(alias),
     },
     [["ran"], 1, 1, 2, 3, 1, 1, 1],
+  ],
+  "import.meta.env in JavaScript, however it is written": [
+    {
+      "main.ts": `import a from "./a.mjs"; import b from "./b.mjs"; import c from "./c.mjs"; import d from "./d.mjs";
+        export const functions = [a, b, c, d].map((env: unknown) => env === process.env);`,
+      "a.mjs": "export default import.meta.env;",
+      "b.mjs": "const { env } = import.meta; export default env;",
+      "c.mjs": "let {\n  url,\n  env: all = {},\n} = import.meta\nexport default all",
+      "d.mjs": `export default import.meta["env"];`,
+    },
+    [true, true, true, true],
   ],
   "plug-ins that import the modules that wait for them": [
     {
