@@ -1,23 +1,17 @@
 /** `latticework init hello`: a project with a function and a client, ready to run. */
-import { spawn } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { quoted } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
-import { ownPackage, packageFolder } from "../own-package.ts";
+import { ownPackage } from "../own-package.ts";
+import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { nextTemplate } from "./next-template.ts";
+import { ownSource } from "./own-source.ts";
+import { install, manager, managerFiles } from "./package-manager.ts";
 import { reactTemplate } from "./react-template.ts";
 import { ignoreFile, plainTemplate, type Template } from "./template.ts";
-
-/** Settings that speed up the install: use cached packages, and skip the audit. */
-const quick = {
-  npm_config_prefer_offline: "true",
-  npm_config_audit: "false",
-  npm_config_fund: "false",
-};
 
 /**
  * A new project's development dependencies, which get the versions that this package is tested
@@ -39,26 +33,34 @@ export const run: RunVerb = async ({ words: [name = ""], options }, terminal) =>
     ...template.files,
     ".gitignore": ignoreFile + (template.ignored ?? ""),
   };
-  for (const [file, text] of Object.entries(files)) {
-    // A fresh clone of the user's repository may have hidden files.
-    if (existsSync(path.join(folder, file))) {
-      terminal.comment(`Kept your ${file}. Make sure that it has these lines:\n${text}`);
-      continue;
-    }
-    mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
-    writeFileSync(path.join(folder, file), text);
-    terminal.result({ file: path.join(name, file) }, () => path.join(name, file));
-  }
+  write(files, name, terminal);
+  write(managerFiles(folder), name, terminal);
   const enter = `cd ${quoted(name)}`;
+  // npm does not find the packages of a project that Yarn has installed.
+  const command = manager === "npm" ? template.command : `${manager} run dev`;
   if (options["install"] === false) {
-    terminal.next(template.command, `${enter} && npm install`);
+    terminal.next(command, `${enter} && ${manager} install`);
     return exitCodes.ok;
   }
   terminal.comment("Installing …");
-  if (!(await install(folder))) return exitCodes.failed;
-  terminal.next(template.command, path.resolve(".") === folder ? undefined : enter);
+  if (!(await install(folder, terminal))) return exitCodes.failed;
+  terminal.next(command, path.resolve(".") === folder ? undefined : enter);
   return exitCodes.ok;
 };
+
+/** Writes files into the folder with this name, and lists them. */
+function write(files: Template["files"], name: string, terminal: Terminal): void {
+  for (const [file, text] of Object.entries(files)) {
+    // A fresh clone of the user's repository may have hidden files.
+    if (existsSync(path.join(name, file))) {
+      terminal.comment(`Kept your ${file}. Make sure that it has these lines:\n${text}`);
+      continue;
+    }
+    mkdirSync(path.dirname(path.join(name, file)), { recursive: true });
+    writeFileSync(path.join(name, file), text);
+    terminal.result({ file: path.join(name, file) }, () => path.join(name, file));
+  }
+}
 
 function templateNamed(name: unknown): Template {
   if (name === undefined) return plainTemplate();
@@ -98,59 +100,4 @@ function packageName(folder: string): string {
     .toLowerCase()
     .replaceAll(/[^a-z\d-]+/g, "-");
   return plain.replaceAll(/^-+|-+$/g, "") || "functions";
-}
-
-/**
- * Installs dependencies with the package manager that ran this command, and shows its output on
- * failure.
- */
-function install(folder: string): Promise<boolean> {
-  const [manager = ""] = (process.env["npm_config_user_agent"] ?? "npm").split("/");
-  const child = spawn(manager, ["install"], {
-    cwd: folder,
-    env: { ...process.env, ...quick },
-    shell: process.platform === "win32",
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-  let said = "";
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding("utf8").on("data", (text: string) => (said += text));
-  }
-  return new Promise((resolve, reject) => {
-    child.once("error", reject);
-    child.once("close", (code) => {
-      if (code !== 0) process.stderr.write(said);
-      resolve(code === 0);
-    });
-  });
-}
-
-const root = fileURLToPath(packageFolder);
-const fromRegistry = /\/-\/[^/]+\.tgz$/;
-
-interface InstalledPackages {
-  readonly packages: Readonly<Record<string, { readonly resolved?: string }>>;
-}
-
-/**
- * The dependency specifier that installs this package into `folder` from the same source as the
- * running copy.
- * @param version the running copy's version
- */
-function ownSource(folder: string, version: string): string {
-  const modules = path.dirname(path.resolve(root));
-  const lockfile = path.join(modules, ".package-lock.json");
-  // This is a linked clone, or an installation with no record of its origin, such as a global one.
-  if (path.basename(modules) !== "node_modules" || !existsSync(lockfile)) {
-    return fileFrom(folder, root);
-  }
-  const { packages } = JSON.parse(readFileSync(lockfile, "utf8")) as InstalledPackages;
-  const resolved = packages["node_modules/latticework"]?.resolved;
-  if (resolved === undefined || fromRegistry.test(resolved)) return `^${version}`;
-  if (!resolved.startsWith("file:")) return resolved;
-  return fileFrom(folder, path.resolve(modules, "..", resolved.slice("file:".length)));
-}
-
-function fileFrom(folder: string, target: string): string {
-  return `file:${path.relative(folder, target).split(path.sep).join("/")}`;
 }

@@ -12,7 +12,7 @@ export interface Template {
   readonly files: Readonly<Record<string, string>>;
   /** More lines for `.gitignore`. */
   readonly ignored?: string;
-  /** The shell command that runs the project. */
+  /** The shell command that runs the project, if npm has installed it. */
   readonly command: string;
 }
 
