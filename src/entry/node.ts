@@ -117,7 +117,10 @@ export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDispo
    * @throws LatticeError `invalid_argument` for invalid options
    */
   attach(server: HttpServer, options?: AttachOptions): void;
-  /** Returns a snapshot of the node's members, partitions and counters. */
+  /**
+   * Returns a snapshot of the node's members, partitions and counters. If the node holds keys of a function
+   * that it does not define, counting them takes about 100 ms for a million. `/admin/status` pauses meanwhile.
+   */
   status(): NodeStatus;
   /**
    * Returns how much the functions have been used on this node since it started: calls, CPU time,
