@@ -155,7 +155,7 @@ export class Releases {
       const part = previous.parts.get(name) ?? former;
       part.registered = this.#apart(part.registered, previous);
       part.logsFailures = false;
-      part.setAside();
+      if (part.isRunning) part.setAside();
       // Code that has blocked a node must not run again because its fix was deployed.
       if (previous.withoutRoom.has(name) || hasBlocked(former)) previous.parts.delete(name);
       else previous.parts.set(name, part);
