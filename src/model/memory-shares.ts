@@ -30,7 +30,7 @@ export const sharesWithinKeys = {
 
 /**
  * The changes that a node has made without a majority, until they are merged. They are needed only
- * during a split, and come out of the rest. They may take more while memory is not scarce.
+ * during a split, and come out of the rest. They may take more while there is room to merge them.
  */
 export const forksShare = 1 / 8;
 

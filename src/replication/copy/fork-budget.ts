@@ -1,6 +1,6 @@
 /**
  * The memory that all forks of a process may hold together (rule 18): a fixed share in any case, and
- * more for as long as the process has room. One partition may use all of it, so that the number of
+ * more for as long as the process has room to merge them. One partition may use all of it, so that the number of
  * partitions does not decide how long a node serves without a majority.
  */
 import type { Commit } from "../../wire/replication-messages.ts";
@@ -14,12 +14,13 @@ const stepBytes = 1024 * 1024;
 
 export class ForkBudget {
   readonly #shareBytes: number;
-  readonly #hasRoom: () => boolean;
+  readonly #hasRoom: (usedBytes: number) => boolean;
   #usedBytes = 0;
   /** How far the forks may grow before they ask for room again. */
   #grantedBytes = 0;
 
-  constructor(shareBytes: number, hasRoom: () => boolean) {
+  /** @param hasRoom says whether the process could still merge forks of this size */
+  constructor(shareBytes: number, hasRoom: (usedBytes: number) => boolean) {
     this.#shareBytes = shareBytes;
     this.#hasRoom = hasRoom;
   }
@@ -27,7 +28,7 @@ export class ForkBudget {
   /** Whether degraded service must refuse further calls. */
   get isSpent(): boolean {
     if (this.#usedBytes < Math.max(this.#shareBytes, this.#grantedBytes)) return false;
-    if (!this.#hasRoom()) return true;
+    if (!this.#hasRoom(this.#usedBytes)) return true;
     this.#grantedBytes = this.#usedBytes + stepBytes;
     return false;
   }

@@ -78,12 +78,13 @@ for (const [nodes, partitions] of [
   });
 }
 
-test("changes without a majority go beyond that eighth until memory gets scarce", async (t) => {
+test("changes without a majority go beyond that eighth while there is room to merge them", async (t) => {
   const { saveAll, merge, stop } = await cutOff(2, 16);
   t.after(stop);
   const text = "x".repeat(100_000);
   for (let round = 0; round < 32; round++) assert.equal(await saveAll(text), undefined);
-  t.mock.method(VirtualMemory.prototype, "share", () => 0.82);
+  // The changes take 15 % of the heap, and at least half of it is live data.
+  t.mock.method(VirtualMemory.prototype, "share", () => 0.75);
   assert.equal((await saveAll(text))?.code, "overloaded");
   await merge();
 });
