@@ -157,12 +157,15 @@ test("what a client's search has shown, no copy hides from its session", async (
 async function tokenWithoutMilk(
   cluster: TestCluster<typeof functions>,
   id: string,
+  unreachable: string,
 ): Promise<string> {
   const session = cluster.node(id).session();
   await session.get("todo", "milk").give("ann");
   const placeOf = (key: string) => partitionOf("todo", key, 512);
   const keys = Array.from({ length: 1_000 }, (_, at) => `${at}`);
-  const others = keys.filter((key) => placeOf(key) !== placeOf("milk"));
+  const others = keys.filter(
+    (key) => placeOf(key) !== placeOf("milk") && cluster.primaryOf("todo", key) !== unreachable,
+  );
   await Promise.all(others.map((key) => session.get("todo", key).owner()));
   const token = session.token();
   assert.ok(token.length <= 2_048, `the token has ${token.length} characters`);
@@ -178,7 +181,7 @@ test("a token fits into a cookie, and a replaced primary answers nothing for wha
   cluster.split([lost], rest);
   cluster.pause(lost);
   await cluster.advance(30_000);
-  const token = await tokenWithoutMilk(cluster, rest[0]);
+  const token = await tokenWithoutMilk(cluster, rest[0], lost);
   cluster.resume(lost);
   const milk = cluster.node(lost).session({ token }).get("todo", "milk").with(soon);
   const calls = [
@@ -201,8 +204,7 @@ test("no copy hides from a client what its token has left out", async (t) => {
   t.after(() => cluster.close());
   const [primary, other, behind] = cluster.ownersOf("todo", "milk") as Owners;
   cluster.split([behind], [primary, other]);
-  await cluster.advance(30_000);
-  const token = await tokenWithoutMilk(cluster, primary);
+  const token = await tokenWithoutMilk(cluster, primary, behind);
   for (let count = 0; count < 12; count++) {
     const client = await cluster.connect({ token });
     const owner = client
