@@ -5,7 +5,7 @@
 import { decodeValue } from "../codec/value-bytes.ts";
 import { LatticeError } from "../model/error.ts";
 import { broadcastsOperation } from "../model/readings.ts";
-import { maxStateDepth, type Value } from "../model/value.ts";
+import type { Value } from "../model/value.ts";
 import type { Timer } from "../platform/platform.ts";
 import { applyDifference, differenceOf } from "../wire/difference.ts";
 import type { ChangeMessage, SnapshotMessage } from "../wire/messages.ts";
@@ -73,7 +73,7 @@ export class WatchSession {
     try {
       if (message.type === "snapshot") {
         const { value } = message;
-        this.#value = value.length === 0 ? undefined : decodeValue(value, maxStateDepth);
+        this.#value = value.length === 0 ? undefined : decodeValue(value);
       } else {
         if (message.base !== this.#version) throw new LatticeError("internal", "another base");
         this.#value = applyDifference(this.#value, decodeValue(message.difference));

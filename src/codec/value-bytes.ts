@@ -1,12 +1,11 @@
 /**
  * Encodes and decodes a `Value` in a subset of MessagePack. No library is used: libraries add
  * extension types that build dates, errors and compiled records from untrusted bytes, and would
- * make up a third of the browser client. Decoding checks depth, element counts and that numbers are
- * finite in the same pass.
+ * make up a third of the browser client. Decoding checks the depth, and that numbers are finite, in
+ * the same pass.
  */
 import { LatticeError } from "../model/error.ts";
-import { limits } from "../model/limits.ts";
-import { maxValueDepth, setProperty, type Value } from "../model/value.ts";
+import { maxEncodedDepth, setProperty, type Value } from "../model/value.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { KeyCache } from "./key-cache.ts";
@@ -165,18 +164,14 @@ export function sharedEncoding(byte: number): Uint8Array | undefined {
 
 /**
  * Decodes a value, which shares no memory with `bytes`. 64-bit integers become numbers, even if
- * that rounds them. Raise `depthMax` and `nodesMax` only for containers of values that were checked
- * individually.
+ * that rounds them. The limits of `checkValue` do not apply, because the bytes may hold several of
+ * a user's values, and containers around them.
  * @throws LatticeError `invalid_argument` if the bytes are not exactly one `Value`
  */
-export function decodeValue(
-  bytes: Uint8Array,
-  depthMax = maxValueDepth,
-  nodesMax: number = limits.valueNodesMax,
-): Value {
+export function decodeValue(bytes: Uint8Array): Value {
   const short = decodeShort(bytes);
   if (short >= 0) return short;
-  const reading: Reading = { bytes: new ByteReader(bytes), depthMax, nodesMax, depth: 0, nodes: 0 };
+  const reading: Reading = { bytes: new ByteReader(bytes), depth: 0 };
   try {
     const value = readValue(reading);
     reading.bytes.finish();
@@ -206,10 +201,7 @@ function decodeShort(bytes: Uint8Array): number {
 
 interface Reading {
   readonly bytes: ByteReader;
-  readonly depthMax: number;
-  readonly nodesMax: number;
   depth: number;
-  nodes: number;
 }
 
 function readValue(reading: Reading): Value {
@@ -318,10 +310,8 @@ function readKey(bytes: ByteReader): string {
 
 function enter(reading: Reading, count: number, itemBytesMin: number): void {
   reading.depth += 1;
-  reading.nodes += count;
-  if (reading.depth > reading.depthMax) {
-    throw new MalformedBytes(`is nested deeper than ${reading.depthMax} levels`);
+  if (reading.depth > maxEncodedDepth) {
+    throw new MalformedBytes(`is nested deeper than ${maxEncodedDepth} levels`);
   }
-  if (reading.nodes > reading.nodesMax) throw new MalformedBytes("has too many parts");
   if (count * itemBytesMin > reading.bytes.remaining) throw new MalformedBytes("ends too early");
 }

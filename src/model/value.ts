@@ -14,10 +14,10 @@ export type Value =
 export const maxValueDepth = 64;
 
 /**
- * The maximum nesting depth of a key's whole state. It allows 10 levels around a value: one for the
- * fields, up to 8 for nested maps, and one for the innermost set or map.
+ * The maximum nesting depth of anything that is encoded. It leaves room for what Latticework puts
+ * around users' values, such as a key's fields, a task's records or a page of results.
  */
-export const maxStateDepth = maxValueDepth + 10;
+export const maxEncodedDepth = 2 * maxValueDepth;
 
 /**
  * Sets an own property, even one named `__proto__`, for which plain assignment would set the

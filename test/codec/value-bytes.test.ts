@@ -5,7 +5,7 @@ import { Packr, Unpackr } from "msgpackr";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { checkValue } from "../../src/model/value-check.ts";
-import { maxValueDepth, type Value } from "../../src/model/value.ts";
+import { maxEncodedDepth, type Value } from "../../src/model/value.ts";
 import { anyBytes, anyValue } from "./values.ts";
 
 function hex(text: string): Uint8Array {
@@ -156,11 +156,11 @@ test("refuses keys that are not strings", () => {
   refused(hex("81c40161c0"), /key that is not a string/);
 });
 
-test("accepts 64 levels and refuses 65 without running out of stack", () => {
+test("accepts 128 levels and refuses 129 without running out of stack", () => {
   const arrays = (depth: number): Uint8Array => new Uint8Array(depth + 1).fill(0x91, 0, depth);
-  assert.doesNotThrow(() => decodeValue(arrays(maxValueDepth)));
-  refused(arrays(maxValueDepth + 1), /nested deeper than 64/);
-  refused(arrays(1_000_000), /nested deeper than 64/);
+  assert.doesNotThrow(() => decodeValue(arrays(maxEncodedDepth)));
+  refused(arrays(maxEncodedDepth + 1), /nested deeper than 128/);
+  refused(arrays(1_000_000), /nested deeper than 128/);
 });
 
 test("refuses numbers that are not finite", () => {
@@ -178,7 +178,7 @@ test("refuses lengths that the bytes do not have before allocating for them", ()
     "dc0005c0c0",
     "de0003a161",
   ]) {
-    refused(hex(bytes), /ends too early|too many parts/);
+    refused(hex(bytes), /ends too early/);
   }
 });
 

@@ -23,7 +23,6 @@ import { followAgain } from "../events/pump.ts";
 import { acquire } from "../unique/acquire.ts";
 import { hasClaims, type Claims } from "../unique/claims.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { stateBounds } from "./key-size.ts";
 import { adoptState, type LoadStep } from "./load-rows.ts";
 import type { StagedLoads } from "./staged-loads.ts";
 
@@ -61,7 +60,6 @@ export function adoptionOperation(
   staged: StagedLoads,
   holdTimers: (name: EntityName) => void,
 ): TurnOperation {
-  const { depthMax, nodesMax } = stateBounds;
   const finish = (turn: Turn, { state: { fields }, isOneOfMany }: AdoptInput): void => {
     if (isOneOfMany && (timersField in fields || expiryField in fields)) holdTimers(turn.name);
     followAgain(turn, services, (fields[followedField] ?? {}) as Readonly<Record<string, string>>);
@@ -70,7 +68,7 @@ export function adoptionOperation(
     // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
     // Only nodes send this operation, so its input is trusted.
-    const input = decodeValue(turn.request.input, depthMax, nodesMax) as Value & AdoptInput;
+    const input = decodeValue(turn.request.input) as Value & AdoptInput;
     const { entity } = draft;
     const isTaken = entity.stateBytes > 0 && !entity.hasExpired(services.expiryNow());
     if (input.isOnlyIfEmpty === true && isTaken && !entity.isReserved) return "later";

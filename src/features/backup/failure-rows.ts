@@ -8,11 +8,9 @@ import type { Entity } from "../../state/entity.ts";
 import { failedTaskRecords } from "../../state/envelope/failed-task-records.ts";
 import { parkedPart } from "../../state/load-parts.ts";
 import type { PartRows } from "../../state/whole-tables.ts";
-import { stateBounds } from "./key-size.ts";
 
 /** @param saved an entity in which the values of failed tasks are still encoded */
 export function takeFailedTasks({ name, contents }: Entity): PartRows[] {
-  const { depthMax, nodesMax } = stateBounds;
   const node = contents.get(failedTasksField);
   const records = failedTaskRecords(() => node);
   contents.forget(failedTasksField);
@@ -24,7 +22,7 @@ export function takeFailedTasks({ name, contents }: Entity): PartRows[] {
       *rows() {
         for (const key of keys) {
           const bytes = records.get(section, key) as Uint8Array;
-          yield [key, decoding(`a copy of ${name}`, () => decodeValue(bytes, depthMax, nodesMax))];
+          yield [key, decoding(`a copy of ${name}`, () => decodeValue(bytes))];
         }
       },
     };

@@ -16,7 +16,6 @@ import { fieldKey, tagOf } from "../../state/crdt/field-tag.ts";
 import { checkRowSize, tableLimits } from "../../state/drafts/table-budget.ts";
 import { encodeRowKey } from "../../state/tables/row-key.ts";
 import type { StoredRow } from "../../state/whole-tables.ts";
-import { stateBounds } from "./key-size.ts";
 import type { LazyEntry } from "./state-entry.ts";
 import { batchesOf, type TableRows } from "./table-rows.ts";
 
@@ -132,8 +131,7 @@ function* merged(runs: readonly Run[]): Generator<StoredRow, void> {
 }
 
 function* rowsIn(run: Run): Generator<StoredRow, void> {
-  const { depthMax, nodesMax } = stateBounds;
-  for (const batch of run) yield* decodeValue(batch, depthMax, nodesMax) as readonly StoredRow[];
+  for (const batch of run) yield* decodeValue(batch) as readonly StoredRow[];
 }
 
 function refusal(path: string, problem: string): DataError {

@@ -17,7 +17,6 @@ import type { Draft } from "../../state/draft.ts";
 import { holdsRows } from "../../state/load-parts.ts";
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import type { Load, PartRows, StoredRow } from "../../state/whole-tables.ts";
-import { stateBounds } from "./key-size.ts";
 import type { StagedLoads } from "./staged-loads.ts";
 import { batchesOf } from "./table-rows.ts";
 
@@ -98,10 +97,9 @@ async function sendRows(
 
 /** Creates the operation that adds or compares one batch at the primary. It is safe to repeat. */
 export function batchOperation({ registry }: Runtime, staged: StagedLoads): TurnOperation {
-  const { depthMax, nodesMax } = stateBounds;
   const accept = (draft: Draft, { request }: Turn): boolean => {
     // Only nodes send this operation, so its input is trusted.
-    const input = decodeValue(request.input, depthMax, nodesMax) as Value & RowsInput;
+    const input = decodeValue(request.input) as Value & RowsInput;
     const { id, field, offset, rows } = input;
     if (id === null) return holdsRows(draft.entity, field, rows);
     const gathered = staged.rowsOf(id, draft);

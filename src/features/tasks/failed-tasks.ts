@@ -200,7 +200,7 @@ export function recordsOf(
   { token, records }: FailedTask,
   into = new TaskRecords(() => undefined),
 ): StoredTask {
-  for (const [entry, bytes] of decodeValue(records, 2, Infinity) as [string, Uint8Array][])
+  for (const [entry, bytes] of decodeValue(records) as [string, Uint8Array][])
     into.set(token, entry, decodeValue(bytes));
   return StoredTask.find(into, token)!;
 }

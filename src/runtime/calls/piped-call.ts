@@ -19,7 +19,7 @@ import { afterEffects, LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { newestPositions } from "../../model/log-position.ts";
-import { maxStateDepth, type Value } from "../../model/value.ts";
+import type { Value } from "../../model/value.ts";
 import type { Clock } from "../../platform/platform.ts";
 import {
   replyFlags,
@@ -267,12 +267,11 @@ export function stagesOf(call: CallMessage): {
   readonly stages: readonly Stage[];
   readonly at: number;
 } {
-  // The previous result is nested one level deeper here.
   const {
     input,
     then,
     at = 1,
-  } = recordOf(call.input.length === 0 ? null : decodeValue(call.input, maxStateDepth));
+  } = recordOf(call.input.length === 0 ? null : decodeValue(call.input));
   const isList = Array.isArray(then) && then.length > 0;
   const isPlaced = typeof at === "number" && Number.isInteger(at) && at >= 1;
   if (!isList || !isPlaced || at + then.length > limits.callDepthMax) throw malformed();

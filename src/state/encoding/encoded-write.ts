@@ -3,7 +3,6 @@
  * next write replaces it. The bytes are still checked in advance, in a pass that builds nothing.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
-import { limits } from "../../model/limits.ts";
 import { maxValueDepth, type Value } from "../../model/value.ts";
 import { isTableField } from "../crdt/field-tag.ts";
 import type { Seen } from "../crdt/seen.ts";
@@ -30,8 +29,7 @@ export class EncodedWrite implements WriteOperation {
   /** Returns a write with its own copy of `value`, or `undefined` if that is to be decoded now. */
   static of(path: Path, seen: Seen, value: Uint8Array): EncodedWrite | undefined {
     const end = value.length;
-    // Each part takes a byte or more, so a value within this length cannot have too many parts.
-    if (end < encodedBytesMin || end > limits.valueNodesMax) return undefined;
+    if (end < encodedBytesMin) return undefined;
     if (isTableField(path[0]!) || isText(value[0]!)) return undefined;
     const scan: Scan = { source: value, at: 0, bytes: 0 };
     if (!scanValue(scan, 0) || scan.at !== end) return undefined;

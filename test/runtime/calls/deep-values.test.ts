@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { Kind } from "../../../src/definition/kinds.ts";
 import { kindDepthMax } from "../../../src/definition/checks/shape.ts";
 import { crdt, defineFunction, pipe, type LatticeError } from "../../../src/entry/main.ts";
-import { maxStateDepth, maxValueDepth, type Value } from "../../../src/model/value.ts";
+import { maxValueDepth, type Value } from "../../../src/model/value.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 
 const around = { record: (value: Value) => ({ in: value }), list: (value: Value) => [value] };
@@ -71,7 +71,7 @@ test("whoever watches the deepest state there can be sees it and its changes", a
   for (const leaf of [1, 2, "three"]) {
     if (leaf !== 1) await oak.putAll(leaf);
     const state = (await states.next()).value as { readonly value: Value; readonly list: Value };
-    assert.equal(depthOf(state), maxStateDepth);
+    assert.equal(depthOf(state), maxValueDepth + kindDepthMax + 2);
     assert.deepEqual(state.value, nested(leaf));
     assert.deepEqual(state.list, nested(leaf, around.list));
   }
