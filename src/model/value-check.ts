@@ -12,7 +12,7 @@ import { isPlainObject, isThenable } from "./any-realm.ts";
 import { DataError } from "./data-error.ts";
 import { limits } from "./limits.ts";
 import { unpairedSurrogateAt } from "./names.ts";
-import { maxValueDepth, setProperty, type Value } from "./value.ts";
+import { maxEncodedDepth, maxValueDepth, setProperty, type Value } from "./value.ts";
 
 /** How deep a value may be nested, and how many elements it may have. */
 export interface ValueBounds {
@@ -26,6 +26,8 @@ export const dateAdvice =
 
 const unawaited = "a Promise is not a value; await it first";
 const valueBounds: ValueBounds = { depthMax: maxValueDepth, nodesMax: limits.valueNodesMax };
+/** The bounds on a container of many values, such as a key's whole state or a page of events. */
+export const containerBounds: ValueBounds = { depthMax: maxEncodedDepth, nodesMax: 16_777_216 };
 
 /**
  * Returns `value` as a `Value`: the same reference if it is already normalized, otherwise with

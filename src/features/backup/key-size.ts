@@ -1,16 +1,8 @@
 /** Size limits and timeouts for the keys in a backup or an export. */
 import { LatticeError } from "../../model/error.ts";
-import type { ValueBounds } from "../../model/value-check.ts";
-import { maxValueDepth } from "../../model/value.ts";
 import type { Entity } from "../../state/entity.ts";
 
 const mebibyte = 1024 * 1024;
-
-/**
- * The bounds on a key's whole state. They exceed those of one value, because maps and documents
- * hold many values.
- */
-export const stateBounds: ValueBounds = { depthMax: 2 * maxValueDepth, nodesMax: 16 * mebibyte };
 
 /**
  * The largest encoded key in a backup. In base64 it still fits into a JavaScript string, and into

@@ -16,7 +16,7 @@ import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import { shownForNumber } from "../../model/shown.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
-import { checkOptionalValue, checkValue } from "../../model/value-check.ts";
+import { checkOptionalValue, checkValue, containerBounds } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { expiryValue } from "../../state/envelope/expiry.ts";
 import {
@@ -42,7 +42,6 @@ import { codeFunction } from "../deploy/code-store.ts";
 import { claimsFromPlain, hasClaims } from "../unique/claims.ts";
 import { warningsFor } from "./import-warnings.ts";
 import { bytesOf, importedTables } from "./imported-rows.ts";
-import { stateBounds } from "./key-size.ts";
 import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
 import type { AnyEntry, LazyEntry, StateTimer } from "./state-entry.ts";
 import { splitImage, type TableRows } from "./table-rows.ts";
@@ -264,7 +263,7 @@ function stateOf(
   demand("changedAt", changedAt, 0);
   if (changedAt > now + aheadMsMax)
     throw refusal("changedAt", "it is in the future: correct it, or leave it out");
-  const plain = checkValue(state, "state", stateBounds);
+  const plain = checkValue(state, "state", containerBounds);
   if (!isRecord(plain)) throw refusal("state", "it must be an object");
   const hidden: Record<string, Value> = {};
   if (timers.length > 0) hidden[timersField] = timersFrom(definition, timers);

@@ -7,7 +7,7 @@ import { decodeBase64, encodeBase64 } from "../../../codec/base64.ts";
 import { checkJsonNumbers } from "../../../codec/json-numbers.ts";
 import { decodeUtf8, utf8Length } from "../../../codec/utf8.ts";
 import { valueFromJson, valueToJson } from "../../../codec/value-json.ts";
-import { stateBounds } from "../key-size.ts";
+import { containerBounds } from "../../../model/value-check.ts";
 import type { AnyEntry, ImageEntry, StateRow } from "../state-entry.ts";
 import { batchesOf } from "../table-rows.ts";
 import { noBytes } from "../../../model/empty.ts";
@@ -95,7 +95,7 @@ function* rowsIn(fields: LongFields, table: LongField): Generator<StateRow> {
     const json = parsedJson(slice) as object;
     checkJsonNumbers(slice);
     const items: unknown = Array.isArray(json) ? json : Object.entries(json);
-    yield* valueFromJson(items, `rows.${table.name}`, stateBounds) as Value & StateRow[];
+    yield* valueFromJson(items, `rows.${table.name}`, containerBounds) as Value & StateRow[];
   }
 }
 

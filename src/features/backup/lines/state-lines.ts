@@ -8,8 +8,8 @@ import { valueFromJson, valueToJson } from "../../../codec/value-json.ts";
 import { isRecord } from "../../../definition/checks/options.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { shown } from "../../../model/shown.ts";
+import { containerBounds } from "../../../model/value-check.ts";
 import type { Value } from "../../../model/value.ts";
-import { stateBounds } from "../key-size.ts";
 import type { AnyEntry, ImageEntry, LazyEntry, StateEntry } from "../state-entry.ts";
 import { isoTime, parseIsoTime } from "../../../platform/iso-time.ts";
 
@@ -56,7 +56,7 @@ export function entryOf(line: string): AnyEntry {
   checkJsonNumbers(line);
   const { rows = null, ...rest } = json;
   if (rows === null) return stateFrom(rest);
-  const tables = valueFromJson(rows, "rows", stateBounds) as NonNullable<StateEntry["rows"]>;
+  const tables = valueFromJson(rows, "rows", containerBounds) as NonNullable<StateEntry["rows"]>;
   return { ...stateFrom({ state: {}, ...rest }), rows: tables };
 }
 
@@ -76,7 +76,7 @@ function stateFrom(json: Readonly<Record<string, unknown>>): StateEntry {
   const { version = null, timers = null, expiresAt = null, changedAt = null, ...entry } = json;
   return {
     ...(entry as unknown as StateEntry),
-    state: valueFromJson(state, "state", stateBounds) as StateEntry["state"],
+    state: valueFromJson(state, "state", containerBounds) as StateEntry["state"],
     ...(version === null ? {} : { version: version as number }),
     ...(timers === null ? {} : { timers: timersOf(timers) }),
     ...(expiresAt === null ? {} : { expiresAt: expiryOf(expiresAt) }),
@@ -102,7 +102,7 @@ function timersOf(timers: unknown): NonNullable<StateEntry["timers"]> {
     at: timeOf("at of a timer", at),
     ...(input === undefined
       ? {}
-      : { input: valueFromJson(input, "input of a timer", stateBounds) }),
+      : { input: valueFromJson(input, "input of a timer", containerBounds) }),
   }));
 }
 
