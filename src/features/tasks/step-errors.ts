@@ -1,8 +1,12 @@
 /** Converts what a task's code throws into records, and records back into errors. */
+import { decodeValue } from "../../codec/value-bytes.ts";
 import type { TaskError } from "../../definition/task-view.ts";
 import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { checkValue } from "../../model/value-check.ts";
+import { maxValueDepth } from "../../model/value.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
-import { decoded, encoded, type Cause } from "./stored-task.ts";
+import { decoded, encoded, type Cause, type RecordedError } from "./stored-task.ts";
 
 /**
  * The properties by which libraries tell their errors apart. Others are not recorded, because they
@@ -17,6 +21,29 @@ const errorsMax = 10_000;
 const quotedMax = 3;
 /** The most levels of nested `AggregateError`s that are quoted. They may be circular. */
 const quotedDepthMax = 2;
+
+/** The largest data that leaves room for the rest of a record within the limits of one value. */
+const plainDataBounds = { depthMax: maxValueDepth - 2, nodesMax: limits.valueNodesMax - 4_096 };
+
+/**
+ * Converts an error to its recorded form. Data that is too large or is not a value is left out.
+ * Nodes of 0.7.0 refuse a record that exceeds the limits of one value, so such data is encoded.
+ */
+export function errorOf({ code, message, data }: LatticeError): RecordedError {
+  let encodedData: Uint8Array | undefined;
+  try {
+    if (data === undefined) return { code, message };
+    encodedData = encoded(data, "data");
+    return { code, message, data: checkValue(decoded(encodedData), "data", plainDataBounds) };
+  } catch {
+    return { code, message, ...(encodedData && { encodedData }) };
+  }
+}
+
+/** Returns a recorded error as users see it. */
+export function plainError({ encodedData, ...error }: RecordedError): TaskError {
+  return encodedData === undefined ? error : { ...error, data: decodeValue(encodedData) };
+}
 
 /** Converts an exception to a task error whose message begins with `label`. */
 export function labeledError(label: string, thrown: unknown): TaskError {
@@ -46,7 +73,8 @@ export function errorsIn(thrown: unknown): Set<unknown> {
 }
 
 /** Builds the error of a failed step from its record alone, so that a replay gets the same. */
-export function stepError({ code, message, data }: TaskError, cause?: Cause): LatticeError {
+export function stepError(error: RecordedError, cause?: Cause): LatticeError {
+  const { code, message, data } = plainError(error);
   // The data is copied, so that user code cannot modify the stored record.
   const details = { data: decoded(encoded(data, "data")), cause: cause && revived(cause) };
   return new LatticeError(code, message, details);

@@ -28,7 +28,7 @@ import { OutcomeOrder } from "./outcome-order.ts";
 import { abandonedNames } from "./renamed-steps.ts";
 import type { Run } from "./run.ts";
 import { buffersIn, withBuffers } from "./step-buffers.ts";
-import { causeOf, labeledError, stepError } from "./step-errors.ts";
+import { causeOf, errorOf, labeledError, stepError } from "./step-errors.ts";
 import { StepNames } from "./step-names.ts";
 import { checkStepOptions, nextAttemptInMs, type StepRules } from "./step-options.ts";
 import { holdPlace } from "./step-places.ts";
@@ -44,7 +44,6 @@ import {
   type StepRecord,
 } from "./stored-task.ts";
 import { TaskMeter } from "./task-meter.ts";
-import { errorOf } from "./task-turns.ts";
 import { endOfSleep, endOfSleepUntil, endOfWait } from "./wait-times.ts";
 
 /**

@@ -78,6 +78,9 @@ export interface History {
   readonly lastError?: TaskError;
 }
 
+/** An error as a task's records hold it (`step-errors.ts`), with data that may be encoded. */
+export type RecordedError = TaskError & { readonly encodedData?: Uint8Array };
+
 /** Where a task has failed (`failure-trace.ts`). Since format 10. */
 export interface Failure {
   /** The failed steps and calls that a retry runs again, in the order of their failures. */
@@ -110,7 +113,7 @@ export type Outcome = Ordered &
       }
     | {
         readonly state: "failed";
-        readonly error: TaskError;
+        readonly error: RecordedError;
         readonly cause?: Cause;
         /** What the handler of a call threw, which only operators may see. Since format 10. */
         readonly operatorMessage?: string;

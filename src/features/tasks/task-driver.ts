@@ -31,10 +31,11 @@ import {
 import { missingCodeError, noteObstacle, stuckReason } from "./obstacles.ts";
 import { retire } from "./retry.ts";
 import { taskSite, type Runs } from "./runs.ts";
+import { errorOf } from "./step-errors.ts";
 import { taskRecordsOf, StoredTask, type Claim, type Outcome } from "./stored-task.ts";
 import { readingPace } from "./takeover-scan.ts";
 import type { TaskTroubles } from "./task-troubles.ts";
-import { errorOf, type TaskTurns } from "./task-turns.ts";
+import type { TaskTurns } from "./task-turns.ts";
 
 const silentRoundsMax = 5;
 /**

@@ -27,15 +27,9 @@ import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
 import { RecordRoom } from "./record-room.ts";
 import { noteObstacle } from "./obstacles.ts";
 import { endOrRewind, retire } from "./retry.ts";
+import { errorOf, plainError } from "./step-errors.ts";
 import { withHistory } from "./step-history.ts";
-import {
-  decoded,
-  encoded,
-  isOutcome,
-  StoredTask,
-  type Outcome,
-  type StepRecord,
-} from "./stored-task.ts";
+import { decoded, isOutcome, StoredTask, type Outcome, type StepRecord } from "./stored-task.ts";
 
 export const taskRecordsOperation = "(journal)";
 
@@ -302,22 +296,10 @@ export function endOf(task: StoredTask): TaskEnd {
   if (end === undefined) return { id, name, status: "cancelled" };
   if (end.state === "failed") {
     const { error, cause } = end;
-    return { id, name, status: "failed", error: { ...error, ...(cause && { cause }) } };
+    return { id, name, status: "failed", error: { ...plainError(error), ...(cause && { cause }) } };
   }
   const result = decoded(end.result);
   return { id, name, status: "done", ...(result === undefined ? {} : { result }) };
-}
-
-/**
- * Converts an error to its recorded form. Data that is too large or cannot be encoded is left out.
- */
-export function errorOf({ code, message, data }: LatticeError): TaskError {
-  try {
-    const copy = decoded(encoded(data, "data"));
-    return copy === undefined ? { code, message } : { code, message, data: copy };
-  } catch {
-    return { code, message };
-  }
 }
 
 function superseded(): LatticeError {
