@@ -16,6 +16,7 @@ import { chainDeadlineMs } from "../../definition/calling/pipe.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import { isInternalName } from "../registry/internal-name.ts";
+import { ageIdOf } from "../turns/age.ts";
 import { plainCopy, resultOf } from "../turns/plain-result.ts";
 import type { Ask, AskEnd, AskRequest, Calls, Finding, Probe } from "../turns/ports.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
@@ -115,12 +116,11 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   giveAge(call: NodeCall): void {
-    const { caller, number } = call.metadata;
     const { clusterClock, platform } = this.#options;
     call.metadata = {
       ...call.metadata,
       ageTime: clusterClock.reading(call.startedAt),
-      ageId: caller === "" ? platform.ids.unique() : `${caller}:${number}`,
+      ageId: call.metadata.caller === "" ? platform.ids.unique() : ageIdOf(call.metadata),
     };
   }
 

@@ -12,6 +12,7 @@ import { entityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
+import { ageIdOf } from "../turns/age.ts";
 import { holdForMajority, holdInOrder, needsMajority } from "./ask-gate.ts";
 import { hasName, nameOfAsk, type SettlingName } from "./ask-names.ts";
 import { chainFrom, entityOf, readable } from "./call-chain.ts";
@@ -272,7 +273,7 @@ export function tooDeep(label: string): LatticeError {
 /** Gives an outermost call its age (`turns/age.ts`), if it has none yet. */
 export function giveAge(turn: Turn, services: TurnServices): void {
   if (turn.ageTime !== 0) return;
-  const { caller, number } = turn.request.metadata;
+  const { metadata } = turn.request;
   turn.ageTime = services.store.timeAt(services.platform.clock.now());
-  turn.ageId = caller === "" ? services.platform.ids.unique() : `${caller}:${number}`;
+  turn.ageId = metadata.caller === "" ? services.platform.ids.unique() : ageIdOf(metadata);
 }
