@@ -26,6 +26,11 @@ export function unpairedSurrogateAt(text: string): number {
   return isWellFormed?.call(text) === true ? -1 : text.search(surrogate);
 }
 
+/** Returns a text as other nodes read it: with U+FFFD in place of each unpaired surrogate. */
+export function wellFormed(text: string): string {
+  return unpairedSurrogateAt(text) < 0 ? text : text.replace(/\p{Surrogate}/gu, "\ufffd");
+}
+
 /**
  * Checks that a function name matches `^[A-Za-z][\w.-]{0,127}$`.
  * @throws LatticeError `invalid_argument`

@@ -15,6 +15,7 @@ import {
 import { chainDeadlineMs } from "../../definition/calling/pipe.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
+import { wellFormed } from "../../model/names.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { ageIdOf } from "../turns/age.ts";
 import { plainCopy, resultOf } from "../turns/plain-result.ts";
@@ -433,7 +434,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
    */
   #keyed(idempotencyKey: string, timeoutMs: number): CallName {
     const endsAt = idempotencyKey === "" ? 0 : this.endAfter(timeoutMs);
-    return { caller: idempotencyKey, number: 0, path: "", endsAt };
+    return { caller: wellFormed(idempotencyKey), number: 0, path: "", endsAt };
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
+import { wellFormed } from "../../model/names.ts";
 import {
   checkPrincipal,
   permissions,
@@ -106,7 +107,8 @@ export class Access {
       if (principal === undefined || principal === null) throw refusal(credentials);
       if (principal !== ofTests) checkPrincipal(principal);
       this.#warnOfMissingGrants(principal);
-      if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow()) return principal;
+      if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow())
+        return withWellFormedId(principal);
       throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
     } catch (error) {
       if (error instanceof LatticeError && error.code === "unauthenticated") throw error;
@@ -192,6 +194,12 @@ function isPassing(error: unknown, depth = 0): boolean {
 function checkNotOfNode({ token = "" }: Credentials): void {
   if (token.startsWith(nodeTokenPrefix))
     throw new LatticeError("unavailable", "this node is not linked to yours yet: try again");
+}
+
+/** Gives a principal the id that other nodes and the disk will have for it. */
+function withWellFormedId(principal: Principal): Principal {
+  const { id, grants, expiresAt } = principal;
+  return wellFormed(id) === id ? principal : { id: wellFormed(id), grants, expiresAt };
 }
 
 function refusal({ token }: Credentials): LatticeError {
