@@ -21,7 +21,7 @@ import {
 import { metadataOfCall, plainMetadata, type CallName } from "../model/call-metadata.ts";
 import { unconnectedSuffix } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
-import { checkKey } from "../model/names.ts";
+import { checkKey, wellFormed } from "../model/names.ts";
 import { checkValue } from "../model/value-check.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import { sha256 } from "../platform/node/sha256.ts";
@@ -73,7 +73,7 @@ export async function answerClient(
   const encoded = (answer?: HttpOutcome["answer"]): Uint8Array => {
     const sample = attempt.takesSample ? sampleOf(answer, calls.now() - arrivedAt) : undefined;
     const outcome: HttpOutcome = {
-      answer: answer && sample === undefined ? wellFormed(answer) : undefined,
+      answer: answer && sample === undefined ? encodable(answer) : undefined,
       sample,
       terms,
       whenSplit: entry.whenSplit,
@@ -96,10 +96,11 @@ function sampleOf(answer: HttpOutcome["answer"], workMs: number): AnswerSample |
   return { bytes, wholeBytes, workMs };
 }
 
-/** Replaces half a character in a failure's message, as the encoding for a WebSocket does. */
-function wellFormed(answer: NonNullable<HttpOutcome["answer"]>): HttpOutcome["answer"] {
+/** Replaces half a character in a failure's texts, as the encoding for a WebSocket does. */
+function encodable(answer: NonNullable<HttpOutcome["answer"]>): HttpOutcome["answer"] {
   if (answer.type === "reply") return answer;
-  return { ...answer, message: Buffer.from(answer.message).toString() };
+  const { message, reason } = answer;
+  return { ...answer, message: wellFormed(message), ...(reason && { reason: wellFormed(reason) }) };
 }
 
 function termsOf(entry: CatalogueEntry, operation: string): CallTerms {

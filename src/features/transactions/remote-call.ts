@@ -4,7 +4,6 @@
  */
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
-import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { emptyReply } from "../../runtime/calls/newest-read.ts";
 import { failureOf } from "../../runtime/calls/served-call.ts";
@@ -137,7 +136,8 @@ function resultOf(answer: PartAnswer): Value {
 function tupleOfError(error: LatticeError): Value {
   const { code, message, reason, key, call, data, retryAfterMs } = error;
   const details = { function: error.function, reason, key, call, data, retryAfterMs };
-  return checkValue([code, message, details] satisfies ErrorTuple, "error");
+  const present = Object.entries(details).filter(([, detail]) => detail !== undefined);
+  return [code, message, Object.fromEntries(present)] satisfies ErrorTuple as Value;
 }
 
 function answerOf([type, branches, result]: AnswerTuple): PartAnswer {

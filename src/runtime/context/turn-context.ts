@@ -184,14 +184,14 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get fail(): Fail {
-    // JavaScript may leave the message out.
+    // JavaScript may leave the message out, or pass a list of messages.
     return (code, message: string | undefined, data) => {
       const turn = this.#turn;
       turn.checkActive(false);
       checkRefusalCode("ctx.fail", code);
       throw turn.refuse(
         deliberate(
-          new LatticeError(code, (message ?? code).slice(0, messageLengthMax), {
+          new LatticeError(code, String((message ?? code).slice(0, messageLengthMax)), {
             function: turn.request.address.functionName,
             key: turn.request.address.key,
             call: turn.callId,

@@ -6,14 +6,17 @@ import { isError } from "../../model/any-realm.ts";
 import type { DataError } from "../../model/data-error.ts";
 import {
   afterEffects,
+  errorCodes,
   LatticeError,
   ofCall,
   refusalCodes,
+  withDetails,
   type ErrorCode,
   type ErrorDetails,
 } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { shortened } from "../../model/shown.ts";
+import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
 import { askPrefix, parseAskPath, type AskPath } from "./ask-path.ts";
@@ -277,6 +280,24 @@ export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean)
       ? "; an uncaught refusal stays private: to pass it on, catch it and call ctx.fail"
       : "";
   return turnError(turn, "handler_error", message + advice, exposeErrors ? { cause: thrown } : {});
+}
+
+/**
+ * Gives a `LatticeError` that a schema has thrown a code and data that can be sent and stored. Other
+ * exceptions are returned as they are.
+ */
+export function sendable(thrown: unknown): unknown {
+  if (!(thrown instanceof LatticeError)) return thrown;
+  const error = errorCodes.includes(thrown.code)
+    ? thrown
+    : new LatticeError("invalid_argument", thrown.message, { data: thrown.data });
+  try {
+    const data = checkOptionalValue(error.data, "data");
+    return data === error.data ? error : withDetails(error, { data });
+  } catch {
+    const message = `${error.message} (its data is not a value)`;
+    return new LatticeError(error.code, message, { reason: error.reason });
+  }
 }
 
 /** Returns the log message for an exception thrown by a handler. */
