@@ -103,6 +103,8 @@ function entriesOf({ kind }: AnyKind, value: Value, path: string): (readonly [st
   if (!isRecord(value) || value instanceof Uint8Array)
     throw refusal(path, `a ${kind === "record" ? kind : "map"} is an object, got ${shown(value)}`);
   const entries = Object.entries(value as Readonly<Record<string, Value>>);
+  // The editors of a document may use keys of any length.
+  if (kind === "document") return entries;
   const long = entries.find(([key]) => utf8Length(key) > limits.keyBytesMax);
   if (long === undefined) return entries;
   const most = `${limits.keyBytesMax} bytes of UTF-8`;

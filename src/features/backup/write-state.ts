@@ -13,16 +13,17 @@ import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
-import { checkFunctionName, checkKey } from "../../model/names.ts";
+import { checkFunctionName, checkKey, wellFormed } from "../../model/names.ts";
 import { shownForNumber } from "../../model/shown.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
 import { checkOptionalValue, checkValue, containerBounds } from "../../model/value-check.ts";
-import type { Value } from "../../model/value.ts";
+import { setProperty, type Value } from "../../model/value.ts";
 import { expiryValue } from "../../state/envelope/expiry.ts";
 import {
   claimsField,
   expiryField,
   failedTasksField,
+  isHiddenField,
   timersField,
   versionField,
 } from "../../state/crdt/field-tag.ts";
@@ -150,7 +151,7 @@ export async function writeFields(
   const whole = wholeStateOf(rest, stateShape(shape).fields);
   // The saved code version is kept, so that old state is migrated again.
   const isState = (field: string): boolean =>
-    !field.endsWith("/") || field === versionField || field === claimsField;
+    !isHiddenField(field) || field === versionField || field === claimsField;
   const fields = Object.fromEntries(
     Object.entries(whole.fields).filter(([field]) => isState(field)),
   );
@@ -276,7 +277,7 @@ function stateOf(
   const about = fieldKeysOf(definition.shape);
   return {
     fields: leavesTimers ? fields : { ...fields, ...hidden },
-    changedAt: changedAt * hybridTicksPerMs,
+    changedAt: Math.floor(changedAt * hybridTicksPerMs),
     about: leavesTimers ? about : [...about, timersField, expiryField],
   };
 }
@@ -287,7 +288,8 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
   let leaseCount = 0;
   for (const timer of timers) {
     checkKnownNames("a timer", "property", Object.keys(timer), timerNames);
-    const { id, handler, at, every, input, principal } = timer;
+    const { id, handler, at, every, input } = timer;
+    const principal = typeof timer.principal === "string" ? wellFormed(timer.principal) : undefined;
     checkTimerId(id);
     const { name, handlers, operations } = definition;
     if (operations.get(handler)?.isQuery !== false)
@@ -299,7 +301,17 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
     const lease = leaseOf(timer, bytes);
     if (lease === undefined) inputBytes += bytes.length;
     else leaseCount += 1;
-    all[id] = timerValue({ id, operation: handler, at, every, input: bytes, principal, lease });
+    const stored = timerValue({
+      id,
+      operation: handler,
+      at,
+      every,
+      input: bytes,
+      principal,
+      lease,
+    });
+    if (at === Infinity || every === Infinity) throw refusal(`the timer ${id}`, "it is never due");
+    setProperty(all, id, stored);
   }
   checkTimerRoom(timers.length - leaseCount, inputBytes);
   if (leaseCount > leasesMax) {

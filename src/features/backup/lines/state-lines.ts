@@ -56,8 +56,16 @@ export function entryOf(line: string): AnyEntry {
   checkJsonNumbers(line);
   const { rows = null, ...rest } = json;
   if (rows === null) return stateFrom(rest);
-  const tables = valueFromJson(rows, "rows", containerBounds) as NonNullable<StateEntry["rows"]>;
-  return { ...stateFrom({ state: {}, ...rest }), rows: tables };
+  return { ...stateFrom({ state: {}, ...rest }), rows: rowsFromJson(rows) };
+}
+
+/** Converts each table by itself, as `rowsToJson` does, because one may be named `$bytes`. */
+function rowsFromJson(rows: unknown): NonNullable<StateEntry["rows"]> {
+  if (!isRecord(rows)) throw invalid("rows: it must be an object with the rows of each table");
+  const tables = Object.entries(rows).map(
+    ([name, table]) => [name, valueFromJson(table, `rows.${name}`, containerBounds)] as const,
+  );
+  return Object.fromEntries(tables) as NonNullable<StateEntry["rows"]>;
 }
 
 /** @throws LatticeError `invalid_argument` if the text is not JSON */
