@@ -96,8 +96,12 @@ export function appendPlain(document: Doc, name: string, plain: Value): void {
 export function toShared(value: Value): unknown {
   const yjs = requireYjs();
   if (!isContainer(value)) return toStored(value);
-  if (Array.isArray(value)) return yjs.Array.from(value.map(toShared) as never[]);
-  return new yjs.Map(Object.entries(value).map(([key, one]) => [key, toShared(one)]));
+  if (!Array.isArray(value))
+    return new yjs.Map(Object.entries(value).map(([key, one]) => [key, toShared(one)]));
+  // `Array.from` of Yjs spreads its items, which overflows the stack if they are many.
+  const array = new yjs.Array<unknown>();
+  for (const one of value as readonly Value[]) array.push([toShared(one)]);
+  return array;
 }
 
 /**
