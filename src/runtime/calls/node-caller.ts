@@ -15,7 +15,6 @@ import {
 import { chainDeadlineMs } from "../../definition/calling/pipe.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
-import { wellFormed } from "../../model/names.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { ageIdOf } from "../turns/age.ts";
 import { plainCopy, resultOf } from "../turns/plain-result.ts";
@@ -35,7 +34,7 @@ import {
   type EntityName,
   type NodeId,
 } from "../../model/ids.ts";
-import { checkFunctionName, checkKey } from "../../model/names.ts";
+import { checkFunctionName, checkKey, wellFormed } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { AbortListeners } from "../../platform/abort-listeners.ts";

@@ -185,7 +185,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
 
   get fail(): Fail {
     // JavaScript may leave the message out, or pass a list of messages.
-    return (code, message: string | undefined, data) => {
+    return (code, message: string | readonly string[] | undefined, data) => {
       const turn = this.#turn;
       turn.checkActive(false);
       checkRefusalCode("ctx.fail", code);
