@@ -6,6 +6,7 @@
 const namesByFolder = {
   "better-auth": ["long-runs"],
   client: ["finding-back"],
+  "codec/edges": ["stored"],
   connectors: ["failed-messages"],
   features: ["large-partition"],
   "features/backup": ["cuts", "tables", "whole-or-not"],
