@@ -208,7 +208,7 @@ test("on whose behalf a call was sent is kept with it, in changes and in copies"
   assert.equal(copy.stateHash(), entity.stateHash());
 });
 
-test("a trace that is none is refused, as a change and as a copy", () => {
+test("a send whose trace has an id of zeros is read without it, from a change and from a copy", () => {
   const entity = Entity.create("f/k");
   let delta = new Uint8Array(0);
   turn(
@@ -219,12 +219,12 @@ test("a trace that is none is refused, as a change and as a copy", () => {
   );
   const other = Entity.create("f/k");
   const change = { entity: "f/k", writer: 1, sequence: 1 };
-  const refused = { code: "incompatible", message: /trace of an unknown form/ };
-  assert.throws(() => other.apply({ ...change, delta: delta.fill(0, -25, -9) }), refused);
-  assert.equal(other.outbox.entries.length, 0);
+  other.apply({ ...change, delta: delta.fill(0, -25, -9) });
+  const tracesOf = ({ outbox }: Entity) => outbox.entries.map((entry) => entry.trace);
+  assert.deepEqual(tracesOf(other), [undefined]);
   const image = entity.encode();
   const at = Buffer.from(image).indexOf(Buffer.from("4bf92f35", "hex"));
-  assert.throws(() => Entity.decode("f/k", image.fill(0, at, at + 16)), refused);
+  assert.deepEqual(tracesOf(Entity.decode("f/k", image.fill(0, at, at + 16))), [undefined]);
   assert.throws(() => Entity.decode("f/k", entity.encode().fill(8, at - 2, at - 1)), {
     code: "incompatible",
     message: /unknown form of a sent call/,
