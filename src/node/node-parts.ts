@@ -139,6 +139,7 @@ export class NodeParts {
   readonly ledTerms = new Map<PartitionId, number>();
   readonly scheduler: Scheduler;
   readonly pacer: Pacer;
+  readonly walkPacer: Pacer;
   readonly events: Announcer;
   readonly news: PartitionNews;
   readonly replicationWatch: ReplicationWatch;
@@ -166,6 +167,7 @@ export class NodeParts {
     this.addresses = new Addresses(settings.partitionCount);
     this.scheduler = new Scheduler(platform.timers, this.clusterNow);
     this.pacer = new Pacer(platform.clock, platform.timers);
+    this.walkPacer = new Pacer(platform.clock, platform.timers, { givesWholeSlices: true });
     this.events = this.#makeEvents();
     this.news = new PartitionNews(this.events);
     // Start after the disk's watermark: with a wall clock that was set back, every call would be

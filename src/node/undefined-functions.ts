@@ -9,7 +9,7 @@ import { cursorFunction } from "../features/search/cursor-keys/key-store.ts";
 import { claimFunction } from "../features/unique/claims.ts";
 import { splitEntityName } from "../model/ids.ts";
 import { withPauses } from "../platform/pause.ts";
-import { namesInSlices } from "../runtime/scheduler/walk-keys.ts";
+import { namesInSlices } from "../runtime/scheduler/names-in-slices.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { UndefinedFunction } from "./status.ts";
 
@@ -18,8 +18,8 @@ export const builtInFunctions = [relayFunction, codeFunction, claimFunction, cur
 
 /** Lists the functions for which this node has state but no definition, and lets calls run meanwhile. */
 export function findUndefinedFunctions(parts: NodeParts): Promise<readonly UndefinedFunction[]> {
-  const { pacer } = parts;
-  return withPauses(countKeys(parts), () => pacer.mustWait() && pacer.wait(""));
+  const { walkPacer } = parts;
+  return withPauses(countKeys(parts), () => walkPacer.mustWait() && walkPacer.wait(""));
 }
 
 /** Like `findUndefinedFunctions`, for a caller that cannot wait. It takes about 100 ms per million such keys. */

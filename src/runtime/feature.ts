@@ -74,7 +74,10 @@ export interface Runtime extends TurnServices {
   readonly expiryNow: () => number;
   /** Schedules delayed work. Its jobs are canceled when the node stops. */
   readonly scheduler: Scheduler;
+  /** Paces searches and the steps of tasks. */
   readonly pacer: Pacer;
+  /** Paces walks over keys. They have a slice of their own, so that busy tasks cannot starve them. */
+  readonly walkPacer: Pacer;
 
   readonly addresses: Addresses;
   /**

@@ -84,7 +84,7 @@ export class LostClaims {
     await inGroups(elsewhere, (held) => this.#bid(held));
     for (const [id, holder] of this.#holders) {
       if (!staged.has(claimKeyOf(id))) continue;
-      if (runtime.pacer.mustWait()) await runtime.pacer.wait("");
+      if (runtime.walkPacer.mustWait()) await runtime.walkPacer.wait("");
       staged.change(claimKeyOf(id), claimKeyShape, (draft) => {
         if (pointerOf(draft)?.candidate !== holder) point(draft, holder, runtime);
       });

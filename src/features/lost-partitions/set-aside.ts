@@ -138,7 +138,7 @@ export class SetAside {
     entities: Iterable<Entity | undefined>,
     toEntry: (entity: Entity) => AnyEntry | undefined | Promise<AnyEntry | undefined>,
   ): Promise<void> {
-    const { platform, pacer } = this.#runtime;
+    const { platform, walkPacer } = this.#runtime;
     const unfinished = `${folderName}/unfinished`;
     await folder.remove(unfinished).catch(() => undefined);
     const file = await folder.create(unfinished);
@@ -156,7 +156,7 @@ export class SetAside {
         const slices = isLong(entry) ? slicesOf(entry, platform) : [lineOf(entry)];
         for await (const slice of slices) await add(slice);
         await add("\n");
-        if (pacer.mustWait()) await pacer.wait("");
+        if (walkPacer.mustWait()) await walkPacer.wait("");
       }
       await add("", 1);
       await file.sync();

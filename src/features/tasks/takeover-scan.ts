@@ -7,7 +7,7 @@ import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
-import { namesInSlices } from "../../runtime/scheduler/walk-keys.ts";
+import { namesInSlices } from "../../runtime/scheduler/names-in-slices.ts";
 import type { Entity } from "../../state/entity.ts";
 
 /** The pace at which packed keys are read for their tasks, in bytes. */

@@ -13,7 +13,7 @@ import type { Entity } from "../../state/entity.ts";
 import type { HookLists } from "../hooks.ts";
 import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
 import { newJob, type Job, type Scheduler } from "../scheduler/scheduler.ts";
-import { namesInSlices } from "../scheduler/walk-keys.ts";
+import { namesInSlices } from "../scheduler/names-in-slices.ts";
 import type { Partitions } from "./partitions.ts";
 
 const scanPeriodMs = 60_000;

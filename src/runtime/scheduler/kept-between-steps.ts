@@ -8,7 +8,7 @@ import { limits } from "../../replication/timing.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Runtime } from "../feature.ts";
 
-export type Walking = Pick<Runtime, "partitions" | "pacer" | "scheduler" | "self">;
+export type Walking = Pick<Runtime, "partitions" | "walkPacer" | "scheduler" | "self">;
 
 /** A computation over a partition, which each step of a job needs. */
 interface Work {
@@ -39,14 +39,14 @@ export function keptBetweenSteps<T>(
   { functionName, partition, id, isNew }: Work,
   steps: () => Generator<void, T>,
 ): Promise<T> {
-  const { pacer, scheduler } = runtime;
+  const { walkPacer, scheduler } = runtime;
   const { leadership, entityCount } = ledReplica(runtime, partition);
   const earlier = kept.get(leadership!)?.get(id);
   earlier?.timer.cancel();
   kept.get(leadership!)?.delete(id);
   const result =
     earlier === undefined || isNew
-      ? withPauses(steps(), () => pacer.mustWait() && pacer.wait(functionName))
+      ? withPauses(steps(), () => walkPacer.mustWait() && walkPacer.wait(functionName))
       : (earlier.result as Promise<T>);
   if (entityCount > limits.sliceKeys) {
     const all = kept.get(leadership!) ?? new Map<string, Kept>();

@@ -5,7 +5,7 @@ import type { EntityName, PartitionId } from "../../../model/ids.ts";
 import { hybridTimeToMs } from "../../../model/time.ts";
 import { sharesAtStart } from "../../../model/memory-shares.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
-import { namesInSlices } from "../../../runtime/scheduler/walk-keys.ts";
+import { namesInSlices } from "../../../runtime/scheduler/names-in-slices.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Filling, Founding } from "../../../runtime/keeper.ts";
 import { outboxCaller, outboxSender } from "../../../runtime/outbox/outbox-caller.ts";

@@ -38,7 +38,7 @@ export async function examineKeys(
   { plan, cursors, durationMs }: Assignment,
   next: RegisteredFunction | undefined,
 ): Promise<Examined> {
-  const { platform, pacer } = runtime;
+  const { platform, walkPacer } = runtime;
   const untilAt = platform.clock.now() + durationMs;
   const findings = new Findings();
   const trial = next && new KeyTrial(next, plan.retyped ?? [], findings);
@@ -48,7 +48,7 @@ export async function examineKeys(
   const examine = async ([partition, after]: Cursor): Promise<void> => {
     for await (const copies of batchesOf(runtime, plan, [partition, after])) {
       while (copies.length > 0) {
-        if (pacer.mustWait()) await pacer.wait(plan.functionName);
+        if (walkPacer.mustWait()) await walkPacer.wait(plan.functionName);
         const done = copies.splice(0, trial?.trySome(copies, platform) ?? copies.length);
         for (const copy of done) noteStored(copy, plan, next, findings);
         keyCount += done.length;
@@ -59,7 +59,7 @@ export async function examineKeys(
     left.delete(partition);
   };
   for (const cursor of cursors) {
-    if (pacer.mustWait()) await pacer.wait(plan.functionName);
+    if (walkPacer.mustWait()) await walkPacer.wait(plan.functionName);
     await examine(cursor).catch((error: unknown) => {
       if (!(error instanceof LatticeError && error.code === "unavailable")) throw error;
     });
