@@ -182,7 +182,7 @@ describe("searches of cold keys", () => {
         },
         save: () => undefined,
       },
-      code: { registered: registry.find("order"), isRunning: true, twin: undefined },
+      code: { registered: registry.find("order"), defersChanges: false, twin: undefined },
       standby: { round: 0, vouchedFor: () => allVouched },
       stored: () => ({}),
       store: () => undefined,

@@ -5,9 +5,10 @@
 import type { NodeId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Preparation } from "../../runtime/registry/next-code.ts";
+import { almostReady, type Preparation } from "../../runtime/registry/next-code.ts";
 import { refusal, type Bundle } from "./releases.ts";
 import { ask, type PrepareRequest } from "./requests.ts";
+import { isBusy, Sweeps } from "./sweeps.ts";
 
 /** The pause between two rounds of questions. It doubles, so a small cluster is not kept waiting. */
 const pauseMs = { first: 30, max: 500 };
@@ -20,7 +21,7 @@ export interface Unprepared {
   readonly problem: string;
 }
 
-export interface Plan extends Omit<PrepareRequest, "bundleId" | "share"> {
+export interface Plan extends Omit<PrepareRequest, "bundleId" | "share" | "sweep"> {
   readonly bundle: Bundle | undefined;
   /** Is told the progress after each round. It throws to end the preparation. */
   readonly advanced: (share: number) => void;
@@ -35,8 +36,9 @@ export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly
   const { bundle, advanced, ...order } = plan;
   const reloaded = new Set<string>();
   let [share, steps, advancedAt] = [0, "", platform.clock.now()];
+  const sweeps = new Sweeps();
   const askNode = async (node: NodeId): Promise<Preparation | "nothing" | undefined> => {
-    const request = { ...order, bundleId: bundle?.id ?? "", share };
+    const request = { ...order, bundleId: bundle?.id ?? "", share, sweep: sweeps.count };
     const answer = await ask(runtime, node, "prepare", request).catch(() => undefined);
     if (answer !== "unloaded") return answer === null ? "nothing" : answer;
     // The node has started since the others loaded the code.
@@ -60,16 +62,18 @@ export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly
     )?.problem;
     if (problem !== undefined) throw refusal(problem);
     share = answers.reduce((sum, answer) => sum + (answer?.share ?? 0), 0) / answers.length;
+    const next = sweeps.after(answers);
+    if (next !== "switch") share = Math.min(share, almostReady);
     advanced(share);
     const [before, now] = [steps, platform.clock.now()];
     steps = answers.map((answer) => answer?.stepCount).join();
-    if (steps !== before) advancedAt = now;
-    if (answers.every((answer) => answer?.share === 1) || now >= advancedAt + stalledMs) {
+    if (steps !== before || next === "sweep") advancedAt = now;
+    if (next === "switch" || now >= advancedAt + stalledMs) {
       return nodes
         .map((node, at) => ({ node, problem: shortfallOf(answers[at]) }))
         .filter((one) => one.problem !== "");
     }
-    await pause(scheduler, waitMs);
+    if (next === "wait") await pause(scheduler, Math.min(waitMs, sweeps.pauseMsMax));
   }
 }
 
@@ -79,5 +83,5 @@ function shortfallOf(answer: Preparation | undefined): string {
   if (answer === undefined) return "does not answer";
   if (answer.withoutRoom.length > 0)
     return `has too little memory for a second index of ${answer.withoutRoom.join(", ")}`;
-  return answer.share < 1 ? "has stopped making progress with its indexes" : "";
+  return isBusy(answer) ? "has stopped making progress with its indexes" : "";
 }

@@ -19,6 +19,8 @@ export interface PrepareRequest {
   /** It is "" for the code that a node was started with. */
   readonly bundleId: string;
   readonly isUrgent: boolean;
+  /** See `NextCode`. */
+  readonly sweep?: number;
   /** How far all nodes had got when they were last asked, for operators. */
   readonly share: number;
 }

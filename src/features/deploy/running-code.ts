@@ -152,7 +152,7 @@ export class RunningCode {
   }
 
   #prepare(request: PrepareRequest): Preparation | "unloaded" | null {
-    const { id, at, bundleId, isUrgent } = request;
+    const { id, at, bundleId, isUrgent, sweep } = request;
     const { hooks, platform } = this.#runtime;
     if (this.phase !== "running") return null;
     const functions = bundleId === "" ? this.#world.own : this.#verified.get(bundleId)?.functions;
@@ -161,7 +161,7 @@ export class RunningCode {
     if (other !== undefined && (other.at > at || (other.at === at && other.id > id))) {
       return { share: 0, stepCount: 0, withoutRoom: [], problem: replaced };
     }
-    const code = { id: bundleId, functions, isUrgent };
+    const code = { id: bundleId, functions, isUrgent, sweep };
     const preparation = hooks.prepareCode.map((prepare) => prepare(code)).find(Boolean);
     if (preparation !== undefined) this.#preparing = { ...request, askedAt: platform.clock.now() };
     return preparation ?? null;

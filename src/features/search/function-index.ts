@@ -2,13 +2,13 @@
 import type { LeftOut } from "../../definition/search.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import { backlogMsMax } from "../../runtime/registry/next-code.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { ReadTag } from "../watch/tracking/requests.ts";
 import { Backlog } from "./ahead/backlog.ts";
-import { CatchUp } from "./ahead/catch-up.ts";
 import type { Standby } from "./ahead/standby.ts";
 import type { Twin } from "./ahead/twin.ts";
 import type { Excerpts } from "./excerpts.ts";
@@ -59,9 +59,8 @@ export interface IndexHost {
 export class FunctionIndex implements IndexCode {
   registered: RegisteredFunction;
   twin: Twin | undefined;
-  /** Is present unless this is the index of the running release. */
-  catchingUp: CatchUp | undefined;
-  workedMs = 0;
+  /** Never holds for the running release. `followCommits` ends it. */
+  defersChanges = false;
   /** Whether rows are kept for the partitions that this node may take over. A change needs a `review`. */
   hasStandby = false;
   /** Is false for the index of a replaced release, which may well fail on what the new one writes. */
@@ -70,7 +69,7 @@ export class FunctionIndex implements IndexCode {
   readonly tracked: TrackedSearches;
   readonly queue: IndexWork;
   readonly backlog = new Backlog();
-  /** How many steps the builds have taken, and how long. */
+  /** How many steps the builds and the deferred changes have taken, and how long. */
   readonly passed = { count: 0, ms: 0 };
   readonly #runtime: Runtime;
   readonly #host: IndexHost;
@@ -90,6 +89,9 @@ export class FunctionIndex implements IndexCode {
   readonly #coverages = new WeakMap<readonly PartitionId[], Coverage>();
   /** The scopes of the running searches, whose rows must stay even if a partition is lost. */
   readonly #reading: Scope[] = [];
+  /** How many keys the code has indexed in the background, and how long that took. */
+  #cost = { count: 0, ms: 0 };
+  #storedCount = 0;
   /** Rises whenever a partition ceases to be searchable. */
   #lossCount = 0;
   #reviewed: { readonly epoch: number; readonly hasStandby: boolean } | undefined;
@@ -104,15 +106,6 @@ export class FunctionIndex implements IndexCode {
     this.#host = host;
     this.queue = new IndexWork({ onWork: () => host.onWork(this), onHeld: () => host.onHeld() });
     this.tracked = new TrackedSearches(runtime, this);
-  }
-
-  get isRunning(): boolean {
-    return this.catchingUp === undefined;
-  }
-
-  /** Whether keys of the partitions that this node leads are due to be indexed. */
-  get isBusy(): boolean {
-    return this.queue.led.size > 0;
   }
 
   get nextExpiryAt(): number {
@@ -178,42 +171,54 @@ export class FunctionIndex implements IndexCode {
     this.queue.clear();
   }
 
-  /** Makes this the index of a release that is not running, which has yet to catch up. */
-  setAside(): void {
-    this.catchingUp = new CatchUp(this);
-  }
-
-  /** Makes this the index of the running release. */
-  run(): void {
-    this.catchingUp = undefined;
-    this.logsFailures = true;
-    this.admitChanges();
-  }
-
-  /** Makes the deferred changes due, in the partitions of one side or of both. */
-  admitChanges(side?: Side): void {
+  /** Indexes each change from now on, and those that were deferred. */
+  followCommits(): void {
+    this.defersChanges = false;
     for (const index of this.#kept.values()) {
-      if (side !== undefined && index.side !== side) continue;
       index.admitChanges();
-      if (!index.isCurrent) this.queue.file(index);
+      this.queue.file(index);
     }
   }
 
-  /** Exchanges the running code with that of an index that is its twin, and marks the rows that may differ. */
+  /** Begins to index the changes that have been deferred so far. */
+  sweep(): void {
+    for (const index of this.#kept.values()) {
+      index.sweep();
+      this.queue.file(index);
+    }
+  }
+
+  /** Whether a build or a sweep is under way on one side. */
+  isPassing(side: Side): boolean {
+    return this.#keptOn(side).some((index) => index.isPassing);
+  }
+
+  /** Estimates how long the deferred changes of one side take to index. */
+  backlogMs(side: Side): number {
+    const count = this.#keptOn(side).reduce((sum, index) => sum + index.deferredCount, 0);
+    return (count * this.#cost.ms) / Math.max(1, this.#cost.count);
+  }
+
+  /**
+   * Exchanges the running code with that of an index that is its twin, and marks the rows that may
+   * differ. Call `followCommits` next.
+   */
   swapWith(other: FunctionIndex): void {
     [this.registered, other.registered] = [other.registered, this.registered];
-    for (const partition of [...this.#kept.keys()]) {
+    [this.#cost, other.#cost] = [other.#cost, this.#cost];
+    for (const [partition, index] of [...this.#kept]) {
       const compared = other.#kept.get(partition);
-      if (compared?.isBuilt !== true) this.#reset(partition);
-      else for (const name of compared.changedNames) this.changed(partition, name);
+      if (compared?.isBuilt === true) index.inherit(compared);
+      else this.#reset(partition);
     }
     for (const name of other.twin!.differing)
       this.changed(this.#runtime.partitions.partitionOf(name), name);
   }
 
-  /** Returns what is stored for a key, unless that is missing or outdated. */
+  /** Returns a key's row, after indexing its last change. Returns `undefined` if that has to wait. */
   currentRow(partition: PartitionId, key: string): Computed | undefined {
-    const isCurrent = this.#kept.get(partition)?.hasIndexed(`${this.registered.name}/${key}`);
+    const name = `${this.registered.name}/${key}`;
+    const isCurrent = this.#kept.get(partition)?.refresh(name, this.#runtime.expiryNow());
     return isCurrent === true ? this.rows.get(key) : undefined;
   }
 
@@ -226,9 +231,18 @@ export class FunctionIndex implements IndexCode {
     return asked.some((partition) => this.#building.has(partition) && this.#showsAll(partition));
   }
 
-  /** Whether this node could search a partition at once if it led it. */
   isBuilt(partition: PartitionId): boolean {
     return this.#kept.get(partition)?.isBuilt === true;
+  }
+
+  /** Whether this node could search these partitions at once if it led them. */
+  isReadyFor(partitions: readonly PartitionId[]): boolean {
+    return partitions.every((partition) => this.isBuilt(partition)) && !this.isStandbyBehind;
+  }
+
+  /** Whether a switch of releases has left the standby so many changes that a search would notice. */
+  get isStandbyBehind(): boolean {
+    return this.backlogMs("standby") > backlogMsMax;
   }
 
   /** The partitions that should have rows on one side. */
@@ -368,6 +382,10 @@ export class FunctionIndex implements IndexCode {
     return coverage;
   }
 
+  #keptOn(side: Side): PartitionIndex[] {
+    return [...this.#kept.values()].filter((index) => index.side === side);
+  }
+
   #showsAll(partition: PartitionId): boolean {
     return this.#runtime.partitions.replica(partition)?.showsAll === true;
   }
@@ -419,11 +437,13 @@ export class FunctionIndex implements IndexCode {
 
   #update(index: PartitionIndex, now: number, most: number): number {
     const { clock } = this.#runtime.platform;
-    const [beganAt, { isPassing }] = [clock.now(), index];
+    const [beganAt, storedCount] = [clock.now(), this.#storedCount];
+    const isBehind = index.isPassing || index.deferredCount > 0;
     const count = index.update(now, most, () => clock.now() < beganAt + sliceMs);
     const workedMs = clock.now() - beganAt;
-    this.workedMs += workedMs;
-    if (isPassing || this.catchingUp?.hasSwept === false) {
+    this.#cost.count += this.#storedCount - storedCount;
+    this.#cost.ms += workedMs;
+    if (isBehind) {
       this.passed.count += count;
       this.passed.ms += workedMs;
       this.#noteBuilding(index.partition);
@@ -464,6 +484,7 @@ export class FunctionIndex implements IndexCode {
 
   #store({ side, partition }: PartitionIndex, key: string, computed: Computed): void {
     const { rows, hasFailureChanged } = this.rows.set(side, partition, key, computed);
+    this.#storedCount += 1;
     if (side !== "led") return;
     this.backlog.doneCount += 1;
     this.tracked.touch(rows);

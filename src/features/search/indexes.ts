@@ -6,7 +6,12 @@
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { CodeSwitch, NextCode, Preparation } from "../../runtime/registry/next-code.ts";
+import {
+  almostReady,
+  type CodeSwitch,
+  type NextCode,
+  type Preparation,
+} from "../../runtime/registry/next-code.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -104,9 +109,10 @@ export class Indexes implements IndexHost {
       const built = (side: Side): number => (index.isComplete ? 1 : meanOf(index.progress(side)));
       const led = built("led");
       const share = led < 1 ? led : index.backlog.shareWith(index.queue.staleCount);
+      const standby = Math.min(built("standby"), index.isStandbyBehind ? almostReady : 1);
       return [
         { function: name, purpose: "searches", share },
-        { function: name, purpose: "takeover", share: built("standby") },
+        { function: name, purpose: "takeover", share: standby },
       ];
     });
     const next = this.#releases.nextShares.map(([name, share]): IndexBuild => ({
@@ -146,10 +152,7 @@ export class Indexes implements IndexHost {
     this.#releases.look();
     this.#admitStandbys();
     const epoch = this.standby.epochNow() + this.#clockSetCount;
-    for (const index of this.all) {
-      index.reviewAll(epoch);
-      index.catchingUp?.look(this.#runtime.platform.clock.now());
-    }
+    for (const index of this.all) index.reviewAll(epoch);
     this.#lookLater();
   }
 

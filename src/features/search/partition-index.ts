@@ -19,8 +19,8 @@ const bytesPerKey = 512;
 /** What a partition's index needs to know of its release. */
 export interface IndexCode {
   readonly registered: RegisteredFunction;
-  /** Whether this is the running release. The changes of any other wait for `admitChanges`. */
-  readonly isRunning: boolean;
+  /** Whether changed keys wait for a `sweep`, instead of being indexed at once. */
+  readonly defersChanges: boolean;
   /** Is present if values are not stored, but compared with those of the running release. */
   readonly twin: Twin | undefined;
 }
@@ -37,7 +37,10 @@ interface IndexTarget {
   store(key: string, computed: Computed): void;
 }
 
-/** A pass builds the index: it lists the function's keys, reads their excerpts, and then the keys that had none. */
+/**
+ * The first pass builds the index: it lists the function's keys, reads their excerpts, and then the keys
+ * that had none. A later pass is a *sweep*, and visits only the deferred keys.
+ */
 interface Pass {
   readonly round: number;
   names?: Iterator<EntityName>;
@@ -64,8 +67,8 @@ export class PartitionIndex {
   #isBuilt = false;
   /** The keys to index again, each with the round of its last change, and in that order. */
   readonly #stale = new Map<EntityName, number>();
-  /** The changed keys that are not in `#stale` yet, because this release is not running. */
-  readonly #deferred = new Set<EntityName>();
+  /** The keys whose changes were deferred, and that have not been indexed since. */
+  #deferred = new Set<EntityName>();
   readonly #expiring = new Map<EntityName, number>();
   /** The names of `#expiring` by their time, except those that are marked as expired. */
   readonly #byExpiry = new SortedList<{ readonly key: EntityName }>();
@@ -91,7 +94,7 @@ export class PartitionIndex {
     return this.#target.partition;
   }
 
-  /** Whether a pass through all keys is under way or due. */
+  /** Whether a build or a sweep is under way or due. */
   get isPassing(): boolean {
     return this.#pass !== undefined;
   }
@@ -125,32 +128,58 @@ export class PartitionIndex {
   /** How much of the build is done: from 0, and 1 only at the end. */
   get progress(): number {
     const pass = this.#pass;
-    if (pass === undefined) return Number(this.#isBuilt);
+    if (pass === undefined || this.#isBuilt) return Number(this.#isBuilt);
     return pass.visitCount / (pass.visitCount + pass.left.size + 1);
   }
 
-  /** The changed keys that have yet to be indexed. */
-  get changedNames(): EntityName[] {
-    return [...this.#stale.keys(), ...this.#deferred];
+  get deferredCount(): number {
+    return this.#deferred.size;
   }
 
-  /** Whether a key has been indexed as it is now. */
-  hasIndexed(name: EntityName): boolean {
-    return this.#isBuilt && !this.#stale.has(name) && !this.#deferred.has(name);
+  /** Indexes a key if it has changed and may be indexed. Returns whether its row is then up to date. */
+  refresh(name: EntityName, now: number): boolean {
+    if (!this.#isBuilt) return false;
+    if (this.#isDue(name)) this.#compute(name, now);
+    return !this.#stale.has(name);
   }
 
-  /** Marks a changed key. Returns false if it has to wait for `admitChanges`. */
+  /** Marks a changed key. Returns false if the change is deferred. */
   changed(name: EntityName): boolean {
-    const isDue = this.#target.code.isRunning || this.#stale.has(name);
-    if (isDue) this.#markStale(name);
-    else this.#deferred.add(name);
-    return isDue;
+    if (this.#target.code.defersChanges && !this.#stale.has(name)) {
+      this.#deferred.add(name);
+      return false;
+    }
+    this.#deferred.delete(name);
+    this.#markStale(name);
+    return true;
   }
 
-  /** Makes the deferred changes due. */
+  /** Begins a pass through the deferred keys, unless one is under way. */
+  sweep(): void {
+    if (this.isPassing || this.#deferred.size === 0) return;
+    const { round } = this.#target.standby;
+    const none = [].values();
+    this.#pass = { round, names: none, left: this.#deferred, visitCount: 0, excerpts: none };
+    this.#deferred = new Set();
+  }
+
+  /** Treats the changes that another index has yet to see as deferred ones of its own. */
+  inherit(other: PartitionIndex): void {
+    for (const names of [other.#stale.keys(), other.#deferred, other.#pass?.left ?? []])
+      for (const name of names) this.#deferred.add(name);
+  }
+
+  /** Makes the deferred changes due like any other, including those of an unfinished sweep. */
   admitChanges(): void {
+    if (this.#isBuilt) {
+      for (const name of this.#pass?.left ?? []) this.#deferred.add(name);
+      this.#pass = undefined;
+    }
     for (const name of this.#deferred) this.#markStale(name);
-    this.#deferred.clear();
+  }
+
+  #isDue(name: EntityName): boolean {
+    return (this.#stale.get(name) ?? Infinity) < this.#vouched.changes;
   }
 
   #markStale(name: EntityName): void {
@@ -162,8 +191,7 @@ export class PartitionIndex {
 
   /** Indexes a changed key that is being packed, without using the replica. */
   packed(entity: Entity, now: number): void {
-    const round = this.#stale.get(entity.name);
-    if (round !== undefined && round < this.#vouched.changes) this.#index(entity, now);
+    if (this.#isDue(entity.name)) this.#index(entity, now);
   }
 
   /** Gives up all remaining work. */
@@ -228,7 +256,7 @@ export class PartitionIndex {
     if (this.#stale.has(name)) return 0;
     // The primary may not have run this code on the key's new state yet.
     if (this.side !== "led" && this.#deferred.has(name)) return 0;
-    if (excerpt === undefined) return this.#compute(name, now, { savesExcerpt: true });
+    if (excerpt === undefined) return this.#compute(name, now, { savesExcerpt: !this.#isBuilt });
     return this.#computeFrom(excerpt, now);
   }
 

@@ -7,12 +7,26 @@ export interface NextCode {
   readonly functions: Functions;
   /** Whether to wait only for what the code needs at once, as a rollback does. */
   readonly isUrgent: boolean;
+  /**
+   * Counts the sweeps, from 0 for none. Each indexes the keys that have been written since the one before.
+   * Release 0.7.0 asks for no sweeps and leaves this out, so every commit is indexed then.
+   */
+  readonly sweep: number | undefined;
 }
+
+/** An index is ready if the changes that it lacks take at most this long to index. */
+export const backlogMsMax = 100;
+/** The share that is shown for an index that is built, but has yet to catch up with the writes. */
+export const almostReady = 0.99;
 
 /** How far a node has built the indexes of the next code. */
 export interface Preparation {
-  /** From 0 to 1, which means ready. */
+  /** From 0 to 1, which means built. */
   readonly share: number;
+  /** Nodes of 0.7.0 leave out this and `backlogMs`. */
+  readonly isSweeping?: boolean;
+  /** About how long the next sweep would take, or else the first search after the switch. */
+  readonly backlogMs?: number;
   /** Rises for as long as the work advances. */
   readonly stepCount: number;
   /** The functions whose indexes can be built only after the switch, for lack of memory. */

@@ -19,6 +19,7 @@ const groupings: Record<string, (n: number) => number> = {
   few: (n) => (n < 20 ? 9 : n % 4),
   many: (n) => n % 5,
   wider: (n) => n % 4,
+  migrating: (n) => n % 4,
 };
 
 async function started(hosts = ["a", "b", "c"]) {
@@ -29,6 +30,7 @@ async function started(hosts = ["a", "b", "c"]) {
   const functionsOf = (host: string, code: string) => ({
     order: defineFunction({
       state: { n: crdt.register(0) },
+      ...(code === "migrating" && { version: 2, migrate: () => undefined }),
       index: {
         group({ n }) {
           runs.push({ host, code, n: n.value });
@@ -92,6 +94,29 @@ async function started(hosts = ["a", "b", "c"]) {
       ),
     /** Lets only the index of one code take time. */
     slowDown: (code: string) => void (onlySlow = code),
+    /** Writes the keys in turn at a steady rate until the event has ended. */
+    async whileWriting(perSecond: number, event: () => Promise<unknown>): Promise<void> {
+      const begunAt = cluster.time.now;
+      let [isOver, count] = [false, 0];
+      const writer = (async () => {
+        const writes = [];
+        while (!isOver) {
+          while (count < ((cluster.time.now - begunAt) / 1_000) * perSecond)
+            writes.push(set((++count * 7) % keyCount, 100 + count));
+          await new Promise<void>((resolve) => cluster.time.timers.after(50, resolve));
+        }
+        await Promise.all(writes);
+      })();
+      await event();
+      isOver = true;
+      await cluster.settled(writer);
+    },
+    /** Returns how long something takes on the virtual clock. */
+    async msOf(work: PromiseLike<unknown>): Promise<number> {
+      const begunAt = cluster.time.now;
+      await cluster.time.settled(Promise.resolve(work), 600_000);
+      return cluster.time.now - begunAt;
+    },
     setMemory(share: number): void {
       for (const { platform } of cluster.nodes.values()) platform.memory.used = share;
     },
@@ -314,22 +339,87 @@ for (const code of ["same", "many", "wider"]) {
   });
 }
 
-test("the previous release's index takes a small share of the time, and a rollback finds it exact", async () => {
+for (const code of ["same", "many"]) {
+  for (const hosts of [["a"], ["a", "b", "c"]]) {
+    test(`on ${hosts.join()}, the index "${code}" catches up with steady writes before the switch`, async () => {
+      await using stage = await started(hosts);
+      const { cluster, client, runs } = stage;
+      await stage.warm(20);
+      stage.slowDown(code);
+      await stage.whileWriting(25 / Math.min(2, hosts.length), async () => {
+        await stage.msOf(stage.deploy(code));
+        runs.length = 0;
+        assertUnnoticed(await stage.msOf(client.total("order")));
+      });
+      await cluster.sleep(10_000);
+      const lateCount = runs.filter((run) => run.code === code).length;
+      assert.ok(
+        lateCount < 60,
+        `primaries and standbys indexed ${lateCount} keys after the switch`,
+      );
+      await stage.check(code);
+    });
+  }
+
+  test(`a standby that writes have left behind in the index "${code}" is reported until it has caught up`, async () => {
+    await using stage = await started();
+    const { cluster, runs } = stage;
+    await stage.warm();
+    stage.slowDown(code);
+    await stage.whileWriting(400, () => stage.msOf(stage.deploy(code)));
+    for (const { indexBuilds = [] } of stage.statuses())
+      assert.ok(
+        indexBuilds.some(({ purpose }) => purpose === "takeover"),
+        "it seems ready",
+      );
+    await stage.built();
+    runs.length = 0;
+    await cluster.sleep(10_000);
+    const lateCount = runs.filter((run) => run.code === code).length;
+    assert.ok(lateCount < keyCount / 4, `${lateCount} keys were indexed after it seemed ready`);
+    await stage.check(code);
+  });
+
+  test(`undoing the deploy of the index "${code}" is immediate after a minute of writes`, async () => {
+    await using stage = await started(["a"]);
+    const { cluster, client } = stage;
+    await stage.warm(20);
+    stage.slowDown("own");
+    await cluster.settled(stage.deploy(code));
+    await stage.whileWriting(20, async () => {
+      await cluster.sleep(60_000);
+      assertUnnoticed(await stage.msOf(stage.rollBack()));
+      assertUnnoticed(await stage.msOf(client.total("order")));
+    });
+    await stage.check("own");
+  });
+}
+
+test("a write runs the index of each release once, although they share a table", async () => {
   await using stage = await started(["a"]);
   const { cluster, runs } = stage;
   await stage.warm();
-  await cluster.settled(stage.deploy("few"));
-  stage.slowDown("own");
+  await cluster.settled(stage.deploy("same"));
+  stage.slowDown("same");
   runs.length = 0;
-  const begunAt = cluster.time.now;
-  for (let round = 1; cluster.time.now < begunAt + 60_000; round++) {
-    await cluster.settled(Promise.all(numbers.slice(0, 100).map((n) => stage.set(n, round + n))));
-    await cluster.sleep(500);
-  }
-  const workedMs = 6 * runs.filter(({ code }) => code === "own").length;
-  assert.ok(workedMs > 0 && workedMs < 7_000, `it worked for ${workedMs} ms of a minute`);
+  await cluster.settled(Promise.all(numbers.map((n) => stage.set(n, n + 1))));
+  await cluster.sleep(20_000);
+  const countOf = (code: string) => runs.filter((run) => run.code === code).length;
+  assert.deepEqual([countOf("same"), countOf("own")], [keyCount, keyCount]);
+});
+
+test("a previous release that could migrate each write catches up only for a rollback", async () => {
+  await using stage = await started(["a"]);
+  const { cluster, client, runs } = stage;
+  await stage.warm();
+  await cluster.settled(stage.deploy("migrating"));
+  await cluster.settled(stage.deploy("few"));
+  runs.length = 0;
+  await stage.whileWriting(50, () => cluster.sleep(10_000));
+  assert.deepEqual([...new Set(runs.map(({ code }) => code))], ["few"]);
   await cluster.settled(stage.rollBack());
-  await stage.check("own");
+  assertUnnoticed(await stage.msOf(client.total("order")));
+  await stage.check("migrating");
 });
 
 test("a crash just after a deploy finds the new index ready", async () => {

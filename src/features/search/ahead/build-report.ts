@@ -67,7 +67,7 @@ export class BuildReport {
     const all = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
     const inherited = leads ? [] : all.filter(willInherit);
     const isCold = this.#indexes.running.some(
-      (index) => index.hasStandby && !inherited.every((partition) => index.isBuilt(partition)),
+      (index) => index.hasStandby && !index.isReadyFor(inherited),
     );
     if (!isCold) this.#warmsUpUntil = -Infinity;
     return isCold;

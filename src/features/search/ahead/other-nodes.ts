@@ -29,8 +29,9 @@ interface Question {
   readonly offered: readonly PartitionId[];
 }
 
-/** A node answers once it has indexed all changes of the partitions that it leads. */
+/** A node answers once it has indexed all changes of the partitions that it leads, except deferred ones. */
 interface Answer {
+  /** Whether it is building or sweeping an index of those partitions. */
   readonly isBuilding: boolean;
   /** Whether it could search all offered partitions at once, or has no room to prepare for them. */
   readonly isReady: boolean;
@@ -178,14 +179,12 @@ export class OtherNodes {
     indexes.standby.offer(offered);
     if (hasNews || offered.length > 0) indexes.review();
     if (offered.length > 0) for (const { queue } of indexes.all) queue.hurry(new Set(offered));
-    for (const index of indexes.running)
+    for (const index of indexes.all)
       for (const _ of index.catchUp())
         if (pacer.mustWait()) await pacer.wait(index.registered.name);
     return {
       isBuilding: indexes.all.some(({ queue }) => [...queue.led].some((one) => one.isPassing)),
-      isReady: indexes.running.every(
-        (index) => !index.hasStandby || offered.every((partition) => index.isBuilt(partition)),
-      ),
+      isReady: indexes.running.every((index) => !index.hasStandby || index.isReadyFor(offered)),
       stepCount: indexes.stepCount,
     };
   }

@@ -1,11 +1,17 @@
 /**
  * Keeps the indexes of the running code, and beside them those of two other releases: the *next*, which a
- * deploy prepares, and the *previous*, for a rollback. Those two follow the commits at a distance (`catch-up.ts`).
+ * deploy prepares, and the *previous*, for a rollback. The previous follows the commits like the running
+ * one. The next defers them, and catches up in the sweeps that its deploy asks for.
  *
  * For each function, another release has an index that is a `Twin` of the running one, or else has its own table.
  */
 import type { Runtime } from "../../../runtime/feature.ts";
-import type { CodeSwitch, NextCode, Preparation } from "../../../runtime/registry/next-code.ts";
+import {
+  almostReady,
+  type CodeSwitch,
+  type NextCode,
+  type Preparation,
+} from "../../../runtime/registry/next-code.ts";
 import { Registry, type RegisteredFunction } from "../../../runtime/registry/registry.ts";
 import { UserCode, type CodeSite } from "../../../runtime/registry/user-code.ts";
 import type { FunctionIndex } from "../function-index.ts";
@@ -24,6 +30,8 @@ interface Release {
   readonly withoutRoom: Set<string>;
   /** When it is dropped, by the node's clock. */
   endsAt: number;
+  /** The last sweep that its deploy has asked for, as in `NextCode`. */
+  sweep?: number | undefined;
   /** Says which index has blocked a node, if any has. */
   problem?: string;
 }
@@ -55,7 +63,8 @@ export class Releases {
     const running = new Map<string, FunctionIndex>();
     for (const registered of indexedIn(registry)) {
       const index = this.#adopt(registered, prepared?.get(registered.name), previous);
-      index.run();
+      index.logsFailures = true;
+      index.followCommits();
       running.set(registered.name, index);
     }
     this.#retireTo(previous);
@@ -66,11 +75,16 @@ export class Releases {
   }
 
   /** Begins or continues to build the indexes of code that is about to run. Returns `undefined` if it has none. */
-  prepare({ id, functions, isUrgent }: NextCode): Omit<Preparation, "stepCount"> | undefined {
+  prepare(code: NextCode): Omit<Preparation, "stepCount"> | undefined {
+    const { id, functions, isUrgent, sweep } = code;
     const now = this.#runtime.platform.clock.now();
-    if (this.#previous?.id === id) this.#turnBack(this.#previous);
+    if (this.#previous?.id === id) {
+      [this.#next, this.#previous] = [this.#previous, undefined];
+      this.#arrange();
+    }
     const release = this.#next?.id === id ? this.#next : newRelease(id, 0);
     release.endsAt = Math.max(release.endsAt, now + abandonedMs);
+    noteSweep(release, sweep);
     const indexed = indexedIn(new Registry(functions));
     if (indexed.length === 0) return undefined;
     const lacking = indexed.filter(
@@ -82,25 +96,16 @@ export class Releases {
       this.#arrange();
     }
     this.look();
-    const sides: readonly Side[] = isUrgent ? ["led"] : ["led", "standby"];
-    const progress = [...release.parts.values()].flatMap((part) => progressOf(part, sides));
-    const problem = isUrgent ? "" : (release.problem ?? "");
-    return { share: meanOf(progress), withoutRoom: [...release.withoutRoom], problem };
-  }
-
-  /** Makes the previous release the next one. It is ready once it has caught up again. */
-  #turnBack(previous: Release): void {
-    for (const part of previous.parts.values()) part.setAside();
-    [this.#next, this.#previous] = [previous, undefined];
-    this.#arrange();
+    return preparationOf(release, isUrgent);
   }
 
   /** How far the next release is prepared, for each function. */
   get nextShares(): [functionName: string, share: number][] {
-    return Array.from(this.#next?.parts ?? [], ([name, part]) => [
-      name,
-      meanOf(progressOf(part, ["led", "standby"])),
-    ]);
+    const sides = ["led", "standby"] as const;
+    return Array.from(this.#next?.parts ?? [], ([name, part]) => {
+      const shareMax = sides.some((side) => part.isPassing(side)) ? almostReady : 1;
+      return [name, Math.min(builtShareOf([part], sides), shareMax)];
+    });
   }
 
   /** Drops what has ended or must give way, and gives diverged twins an index of their own. */
@@ -155,7 +160,8 @@ export class Releases {
       const part = previous.parts.get(name) ?? former;
       part.registered = this.#apart(part.registered, previous);
       part.logsFailures = false;
-      if (part.isRunning) part.setAside();
+      if (this.#mayMigrateWrites(part.registered)) part.defersChanges = true;
+      else part.followCommits();
       // Code that has blocked a node must not run again because its fix was deployed.
       if (previous.withoutRoom.has(name) || hasBlocked(former)) previous.parts.delete(name);
       else previous.parts.set(name, part);
@@ -189,9 +195,16 @@ export class Releases {
   #addPart(release: Release, registered: RegisteredFunction): FunctionIndex {
     const part = this.#create(registered);
     part.logsFailures = release === this.#next;
-    part.setAside();
+    part.defersChanges =
+      release === this.#next ? release.sweep !== undefined : this.#mayMigrateWrites(registered);
     release.parts.set(registered.name, part);
     return part;
+  }
+
+  /** Whether other code may have to migrate a key again after each write of the running code. */
+  #mayMigrateWrites({ name, code }: RegisteredFunction): boolean {
+    const { registry } = this.#runtime;
+    return code.migrates && registry.has(name) && registry.find(name).code.version < code.version;
   }
 
   /** Closes the indexes that no release has any more. */
@@ -223,10 +236,31 @@ export class Releases {
   }
 }
 
-/** The progress in each partition, and until the index has caught up once, one more share for that. */
-function progressOf(part: FunctionIndex, sides: readonly Side[]): number[] {
-  const shares = sides.flatMap((side) => part.progress(side));
-  return part.catchingUp!.hasSwept ? shares : [...shares, 0];
+/** Begins the sweep that a deploy asks for, unless it has asked for that one before. */
+function noteSweep(release: Release, sweep: NextCode["sweep"]): void {
+  if (sweep !== release.sweep && sweep !== 0) for (const part of deferring(release)) part.sweep();
+  release.sweep = sweep;
+}
+
+function preparationOf(release: Release, isUrgent: boolean): Omit<Preparation, "stepCount"> {
+  const sides: readonly Side[] = isUrgent ? ["led"] : ["led", "standby"];
+  const deferred = deferring(release);
+  const backlogsMs = deferred.flatMap((part) => sides.map((side) => part.backlogMs(side)));
+  return {
+    share: builtShareOf([...release.parts.values()], sides),
+    isSweeping: deferred.some((part) => sides.some((side) => part.isPassing(side))),
+    backlogMs: backlogsMs.reduce((sum, each) => sum + each, 0),
+    withoutRoom: [...release.withoutRoom],
+    problem: isUrgent ? "" : (release.problem ?? ""),
+  };
+}
+
+function builtShareOf(parts: readonly FunctionIndex[], sides: readonly Side[]): number {
+  return meanOf(parts.flatMap((part) => sides.flatMap((side) => part.progress(side))));
+}
+
+function deferring({ parts }: Release): FunctionIndex[] {
+  return [...parts.values()].filter((part) => part.defersChanges);
 }
 
 /** The mean of shares from 0 to 1, which is 1 if there are none. */

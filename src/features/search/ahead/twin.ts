@@ -14,7 +14,7 @@ export const twinLimits = { differingMax: 64 };
 /** The index of the running release. */
 interface Base {
   readonly registered: RegisteredFunction;
-  /** Returns what is stored for a key, unless that is missing or outdated. */
+  /** Returns a key's row, after indexing its last change. Returns `undefined` if that has to wait. */
   currentRow(partition: PartitionId, key: string): Computed | undefined;
 }
 
