@@ -3,6 +3,7 @@
  * effect, and what to do.
  */
 import { isError } from "../../model/any-realm.ts";
+import { coerceValue } from "../../model/coerce-value.ts";
 import type { DataError } from "../../model/data-error.ts";
 import {
   afterEffects,
@@ -16,7 +17,6 @@ import {
 } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { shortened } from "../../model/shown.ts";
-import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
 import { askPrefix, parseAskPath, type AskPath } from "./ask-path.ts";
@@ -292,7 +292,7 @@ export function sendable(thrown: unknown): unknown {
     ? thrown
     : new LatticeError("invalid_argument", thrown.message, { data: thrown.data });
   try {
-    const data = checkOptionalValue(error.data, "data");
+    const data = coerceValue(error.data);
     return data === error.data ? error : withDetails(error, { data });
   } catch {
     const message = `${error.message} (its data is not a value)`;
