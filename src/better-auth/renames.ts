@@ -4,8 +4,8 @@
  * once, before it acts on finding nothing. A lookup that finds its row never waits for this.
  *
  * A cluster may also hold a set of tables for each tenant. So users in a table of another name count as
- * hidden only if that table belongs to this set: its name follows the same pattern, or the set has sessions
- * or accounts but no users. A set whose names have all changed looks like a new one, and gets a warning.
+ * hidden only if that table belongs to this set: its name follows from those of the set's other tables, or the set
+ * has sessions or accounts but no users. Any other set whose names have all changed looks like a new one, and gets a warning.
  */
 import { LatticeError } from "latticework";
 import { equals, plainName, sampleCountMax, type Sample } from "./rows.ts";
@@ -49,7 +49,8 @@ export class Renames {
     const { models } = this.#schema;
     // Functions of 0.6.0 ignore the shortcut, and find no row.
     const [{ table }] = [...models.values()] as [Model];
-    const shortcuts = { tables: [...models.keys()] };
+    const formers = [...models.values()].flatMap((model) => formerNamesOf(model, this.#schema));
+    const shortcuts = { tables: [...new Set([...models.keys(), ...formers])] };
     const search = { table, where: [equals("id", "")], cursor: null, shortcuts };
     return (await this.#door("tables").find(search)).tables ?? [];
   }
@@ -62,7 +63,8 @@ interface NameChange {
 
 const advice = `Change the name back, or see "Change the schema" in docs/better-auth.md`;
 
-function changesOf({ models }: Schema, tables: readonly Sample[]): NameChange[] {
+function changesOf(schema: Schema, tables: readonly Sample[]): NameChange[] {
+  const { models } = schema;
   const modelOf = (key: string) => [...models.values()].find((model) => model.key === key);
   const fieldsOf = (one?: Model) => tables.find(({ model }) => model === one?.table.model)?.fields;
   const strangersLike = (one: Model): string[] =>
@@ -70,7 +72,6 @@ function changesOf({ models }: Schema, tables: readonly Sample[]): NameChange[] 
       .filter((sample) => !models.has(sample.model) && isLike(sample, one))
       .map(({ model }) => model);
   const [user, account] = [modelOf("user")!, modelOf("account")!];
-  const ownPatterns = [user, account].map(({ table, key }) => patternOf(table.model, key));
   const [otherUsers, isPartial] = [strangersLike(user), tables.length >= sampleCountMax];
   const hasOtherUsers = otherUsers.length > 0 || isPartial;
   const hasRowsOfUsers = (fieldsOf(account) ?? fieldsOf(modelOf("session"))) !== undefined;
@@ -86,7 +87,7 @@ function changesOf({ models }: Schema, tables: readonly Sample[]): NameChange[] 
       return how ? stored(how, model === user && !hasAddress(model, fields)) : [];
     }
     const strangers = strangersLike(model);
-    const former = strangers.find((one) => ownPatterns.includes(patternOf(one, model.key)));
+    const former = formerNamesOf(model, schema).find((one) => strangers.includes(one));
     if (former !== undefined) return stored(under(former), model === user);
     if (!hasOtherUsers) return strangers.length > 0 ? stored(under(strangers[0]!), false) : [];
     if (model !== user) return [];
@@ -101,10 +102,21 @@ function secondSet(name: string): string {
   return `${why}. That is fine for a second set of users. Otherwise: ${advice}`;
 }
 
-/** What the names of one set have in common. It is `north_*` for `north_user`, `north_Users` and `north_account`. */
-function patternOf(name: string, key: string): string {
-  const at = name.toLowerCase().lastIndexOf(key.toLowerCase());
-  return at < 0 ? name : `${name.slice(0, at)}*${name.slice(at + key.length).replace(/^s/, "")}`;
+/**
+ * The names that a table would have if it were named like the set's users or accounts. For the users
+ * beside `north_account`, those are `north_user`, `north_User` and their plurals. Only an `s` at the very end
+ * makes a plural. Any other may belong to a tenant's name.
+ */
+function formerNamesOf({ key }: Model, { models }: Schema): string[] {
+  const spellings = [key, key.charAt(0).toUpperCase() + key.slice(1)];
+  return [...models].flatMap(([name, other]) => {
+    if (other.key === key || (other.key !== "user" && other.key !== "account")) return [];
+    const at = name.toLowerCase().lastIndexOf(other.key);
+    if (at < 0) return [];
+    const [start, end] = [name.slice(0, at), name.slice(at + other.key.length)];
+    const ends = end === "" || end === "s" ? ["", "s"] : [end];
+    return spellings.flatMap((word) => ends.map((one) => start + word + one));
+  });
 }
 
 function hasAddress({ table }: Model, fields: readonly string[] = []): boolean {

@@ -74,10 +74,14 @@ test("a tenant reads no more among many tenants than among few, and still notice
   }
   assert.equal(costs[1], costs[0]);
   await siteOf("a_*").signUp("bob");
-  await assert.rejects(
-    siteOf("a_*", { user: "people" }).addUser(),
-    /another modelName, not "people"/,
-  );
+  await assert.rejects(siteOf("a_*", { user: "people" }).addUser(), /"a_user", not "people"/);
+  await assert.rejects(siteOf("a_*s").addUser(), /"a_user", not "a_users"/);
+});
+
+test("tenants whose names differ by one letter get their first users", async (t) => {
+  const { siteOf } = await openService(t);
+  for (const pattern of ["*uk", "*suk", "*_poweruser", "*_powerusers", "user_*", "users_*"])
+    await assert.doesNotReject(siteOf(pattern).signUp(), pattern);
 });
 
 test("a rival's first sign-up, of which a look sees only the account, is no rename", async (t) => {
