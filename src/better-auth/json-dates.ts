@@ -8,32 +8,41 @@
  */
 import { hashOf, type Field } from "./rows.ts";
 
+/** The form in which JSON holds a date. */
+const dateForm = /^(\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
+
 /**
- * Returns the hash and the positions of the dates among the strings, or `null` if there is no date.
+ * Returns the hash, a colon, and one bit for each string in the form of a date, which is set if it is a text.
+ * Four bits make a hex digit, and trailing zeros are left out, because the list counts towards the size of
+ * its row. Returns `null` if there is no date.
  * @param json the text that the row stores for `value`
  */
 export function dateListOf(value: unknown, json: Field): string | null {
-  const positions: number[] = [];
-  let position = 0;
+  const digits: number[] = [];
+  let [position, dateCount] = [0, 0];
   JSON.stringify(value, function (this: Record<string, unknown>, key, item: unknown) {
-    if (typeof item !== "string" && !(item instanceof String)) return item;
+    const isString = typeof item === "string" || item instanceof String;
+    if (!isString || !dateForm.test(String(item))) return item;
     const own = this[key];
-    // A subclass may write itself in a form that `new Date` does not read.
-    if (own instanceof Date && item === Date.prototype.toJSON.call(own)) positions.push(position);
+    // A subclass may write itself as another time.
+    if (own instanceof Date && item === Date.prototype.toJSON.call(own)) dateCount += 1;
+    else digits[position >> 2] = (digits[position >> 2] ?? 0) | (1 << (position & 3));
     position += 1;
     return item;
   });
-  return positions.length === 0 ? null : [hashOf(json), ...positions].join(" ");
+  if (dateCount === 0) return null;
+  const bits = Array.from(digits, (digit: number | undefined) => (digit ?? 0).toString(16));
+  return `${hashOf(json)}:${bits.join("")}`;
 }
 
 /** Parses JSON with its dates. Returns `undefined` if the list does not belong to it. */
 export function parsedWithDates(json: Field, list: Field | undefined): unknown {
   if (typeof json !== "string" || typeof list !== "string") return undefined;
-  const [hash, ...rest] = list.split(" ");
+  const [hash, digits = ""] = list.split(":");
   if (hash !== hashOf(json)) return undefined;
-  const positions = new Set(rest.map(Number));
+  const isText = (at: number) => (parseInt(digits[at >> 2] ?? "0", 16) & (1 << (at & 3))) !== 0;
   let position = 0;
   return JSON.parse(json, (_key, item: unknown) =>
-    typeof item === "string" && positions.has(position++) ? new Date(item) : item,
+    typeof item === "string" && dateForm.test(item) && !isText(position++) ? new Date(item) : item,
   );
 }

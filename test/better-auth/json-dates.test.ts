@@ -45,6 +45,13 @@ test("the JSON of older rows keeps its texts, and sorts among dates", async (t) 
   assert.deepEqual(plans, [early, text, late]);
 });
 
+test("a row that is nearly full of dates is stored", async (t) => {
+  const { adapter } = await open(t, { user: { additionalFields } });
+  const plan = Array.from({ length: 38_000 }, (_, index) => (index % 2 === 0 ? at : text));
+  await adapter.create({ model, data: { name: "ann", email: "ann@a", plan } });
+  assert.deepEqual((await adapter.findMany<User>({ model }))[0]?.plan, plan);
+});
+
 const column: Column = {
   key: "plan",
   type: "json",
