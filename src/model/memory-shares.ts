@@ -30,9 +30,15 @@ export const sharesWithinKeys = {
 
 /**
  * The changes that a node has made without a majority, until they are merged. They are needed only
- * during a split, and come out of the rest. They may take more while there is room to merge them.
+ * during a split, and come out of the rest.
  */
 export const forksShare = 1 / 8;
+
+/**
+ * Those changes may exceed their share until this much memory is in use. A merge takes up to two and a
+ * half times as much: a node then holds the other side's changes too, and a primary holds some of both twice.
+ */
+export const mergeableShare = 1 / 3;
 
 /** These are needed only while a node loads keys, at its start or after a loss. */
 export const sharesAtStart = {

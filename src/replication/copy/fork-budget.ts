@@ -10,7 +10,7 @@ import { deltaBytesOf } from "../../wire/transaction.ts";
 const commitHeapBytes = 1_024;
 
 /** Beyond their share, forks ask for room whenever they have grown by this much. */
-const stepBytes = 1024 * 1024;
+const stepBytes = 64 * 1024;
 
 export class ForkBudget {
   readonly #shareBytes: number;

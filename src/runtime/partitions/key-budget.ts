@@ -76,10 +76,7 @@ export interface KeyBudgetOptions {
   readonly disk: { readonly mayEvict: boolean; readonly backlogBytes: number } | undefined;
   readonly isBusy: (entity: EntityName) => boolean;
   /** Returns the watch over the process's whole memory. */
-  readonly watch: () => Pick<
-    MemoryWatch,
-    "look" | "hasRoomToDouble" | "isScarce" | "level" | "share"
-  >;
+  readonly watch: () => Pick<MemoryWatch, "look" | "isScarce" | "level" | "share">;
   /** Stops the node. */
   readonly giveUp: (error: LatticeError) => void;
   readonly buggify?: Pick<Buggify, "evictAlways" | "keyBudgetBytes"> | undefined;

@@ -87,12 +87,6 @@ export class MemoryWatch {
     return this.#keptShare >= scarceShare || this.level !== "ample";
   }
 
-  /** Measures memory, and says whether live data that takes `share` of it could be held twice without making it scarce. */
-  hasRoomToDouble(share: number): boolean {
-    this.look();
-    return this.level === "ample" && Math.max(this.#keptShare, share) + share < scarceShare;
-  }
-
   get level(): MemoryLevel {
     if (this.#short.size === 0) return "ample";
     return this.#short.get(this.#options.self)?.level ?? "ample";

@@ -83,8 +83,10 @@ test("changes without a majority go beyond that eighth while there is room to me
   t.after(stop);
   const text = "x".repeat(100_000);
   for (let round = 0; round < 32; round++) assert.equal(await saveAll(text), undefined);
-  // The changes take 15 % of the heap, and at least half of it is live data.
-  t.mock.method(VirtualMemory.prototype, "share", () => 0.75);
+  // The changes count as 15 % of the heap, but their decoded values may take much more.
+  const share = t.mock.method(VirtualMemory.prototype, "share", () => 0.3);
+  assert.equal(await saveAll(text), undefined);
+  share.mock.mockImplementation(() => 0.4);
   assert.equal((await saveAll(text))?.code, "overloaded");
   await merge();
 });
