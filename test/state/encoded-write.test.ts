@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import { crdt } from "../../src/definition/kinds.ts";
 import { maxValueDepth, type Value } from "../../src/model/value.ts";
+import { entriesOf, type CellEntry } from "../../src/state/crdt/cell-entry.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { EncodedWrite } from "../../src/state/encoding/encoded-write.ts";
 import { LazyCell } from "../../src/state/encoding/lazy-cell.ts";
@@ -37,6 +38,17 @@ test("a follower decodes a value only when it is read, and keeps no part of the 
   const [, cell] = follower.contents.entries(false)[0]!;
   assert.ok(cell instanceof LazyCell && cell.encoded !== undefined);
   assert.deepEqual(plainOf(follower, shape), { latest: sample });
+});
+
+test("concurrent values stay encoded, so that a merge does not decode both sides of a split", () => {
+  const merged = Entity.create(name);
+  for (const writer of [3, 1]) merged.apply(write(Entity.create(name), [writer, sample], writer));
+  const [, cell] = merged.contents.entries(false)[0]!;
+  assert.deepEqual(
+    entriesOf(cell as CellEntry).map((one) => one instanceof LazyCell && one.encoded !== undefined),
+    [true, true],
+  );
+  assert.deepEqual(plainOf(merged, shape), { latest: [3, sample] });
 });
 
 test("any values, also concurrent ones, have the same bytes and size on a follower", () => {

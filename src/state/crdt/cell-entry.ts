@@ -34,6 +34,12 @@ export class CellEntry {
     this.bytes = entry.bytes;
     this.next = next;
   }
+
+  /**
+   * Copies an entry whose value is still encoded, with another `next`. Decoded values can take many times
+   * the memory, which a node may lack while it merges the concurrent writes of a split.
+   */
+  linkedUndecoded?(next: CellEntry | undefined): CellEntry | undefined;
 }
 
 export type EntryFields = Omit<CellEntry, "type" | "next">;
@@ -127,7 +133,8 @@ export function linkedCell(entries: EntryFields[]): CellEntry | undefined {
   entries.sort((a, b) => a.writer - b.writer || a.sequence - b.sequence);
   let next: CellEntry | undefined;
   for (let index = entries.length - 1; index >= 0; index -= 1) {
-    next = new CellEntry(entries[index]!, next);
+    const entry = entries[index]!;
+    next = entry.linkedUndecoded?.(next) ?? new CellEntry(entry, next);
   }
   return next;
 }

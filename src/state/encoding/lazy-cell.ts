@@ -1,4 +1,4 @@
-/** A cell of one entry, whose value is decoded on first use. It comes from an image or a commit. */
+/** An entry of a cell, whose value is decoded on first use. It comes from an image or a commit. */
 import { emptyBytes } from "../../codec/byte-reader.ts";
 import { decodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
@@ -20,7 +20,7 @@ export class LazyCell implements CellEntry {
   readonly writer: number;
   readonly sequence: number;
   readonly hybridTime: number;
-  readonly next = undefined;
+  next: CellEntry | undefined = undefined;
   #value: Value | undefined = undefined;
   #bytes: number | undefined;
   #source: Uint8Array;
@@ -46,6 +46,19 @@ export class LazyCell implements CellEntry {
 
   get bytes(): number {
     return (this.#bytes ??= valueBytes(this.value));
+  }
+
+  linkedUndecoded(next: CellEntry | undefined): LazyCell | undefined {
+    if (this.#value !== undefined) return undefined;
+    const encoded = {
+      source: this.#source,
+      start: this.#start,
+      end: this.#end,
+      bytes: this.#bytes,
+    };
+    const copy = new LazyCell(this.writer, this.sequence, this.hybridTime, encoded);
+    copy.next = next;
+    return copy;
   }
 
   /** The encoded value, if it has not been used yet. */

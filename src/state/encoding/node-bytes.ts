@@ -105,7 +105,8 @@ function readLazyCell(reading: NodeReading): LazyCell {
 
 /** A node's estimated size, or any number above `max` if it is larger or a table. It decodes nothing. */
 export function bytesUpTo(node: StateNode, max: number): number {
-  if (node instanceof LazyCell) return node.encoded?.length ?? node.bytes;
+  if (node instanceof LazyCell && node.next === undefined)
+    return node.encoded?.length ?? node.bytes;
   if (node.type === "table") return max + 1;
   if (node.type !== "dict") return nodeBytes(node);
   if (node.encoded !== undefined) return node.encoded.bytes.length;
