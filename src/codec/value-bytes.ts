@@ -168,10 +168,10 @@ export function sharedEncoding(byte: number): Uint8Array | undefined {
  * a user's values, and containers around them.
  * @throws LatticeError `invalid_argument` if the bytes are not exactly one `Value`
  */
-export function decodeValue(bytes: Uint8Array): Value {
+export function decodeValue(bytes: Uint8Array, depthMax = maxEncodedDepth): Value {
   const short = decodeShort(bytes);
   if (short >= 0) return short;
-  const reading: Reading = { bytes: new ByteReader(bytes), depth: 0 };
+  const reading: Reading = { bytes: new ByteReader(bytes), depthMax, depth: 0 };
   try {
     const value = readValue(reading);
     reading.bytes.finish();
@@ -201,6 +201,7 @@ function decodeShort(bytes: Uint8Array): number {
 
 interface Reading {
   readonly bytes: ByteReader;
+  readonly depthMax: number;
   depth: number;
 }
 
@@ -310,8 +311,8 @@ function readKey(bytes: ByteReader): string {
 
 function enter(reading: Reading, count: number, itemBytesMin: number): void {
   reading.depth += 1;
-  if (reading.depth > maxEncodedDepth) {
-    throw new MalformedBytes(`is nested deeper than ${maxEncodedDepth} levels`);
+  if (reading.depth > reading.depthMax) {
+    throw new MalformedBytes(`is nested deeper than ${reading.depthMax} levels`);
   }
   if (count * itemBytesMin > reading.bytes.remaining) throw new MalformedBytes("ends too early");
 }

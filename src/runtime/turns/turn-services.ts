@@ -34,7 +34,7 @@ export interface ValueCodec {
    * Decodes a value.
    * @throws LatticeError `invalid_argument` if the bytes are not a valid encoding.
    */
-  decode(bytes: Uint8Array): Value;
+  decode(bytes: Uint8Array, depthMax?: number): Value;
 }
 
 export interface TurnSettings extends Upkeep {

@@ -1,9 +1,12 @@
 /** A value of as many levels as there may be crosses every layer: copies, watches, sends, timers, chains. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { decodeValue, encodeValue } from "../../../src/codec/value-bytes.ts";
 import type { Kind } from "../../../src/definition/kinds.ts";
 import { kindDepthMax } from "../../../src/definition/checks/shape.ts";
+import { httpClient } from "../../../src/entry/http.ts";
 import { crdt, defineFunction, pipe, type LatticeError } from "../../../src/entry/main.ts";
+import { startNode } from "../../../src/entry/node.ts";
 import { maxValueDepth, type Value } from "../../../src/model/value.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 
@@ -99,4 +102,20 @@ test("calls, sends, timers, chains, refusals and takeovers carry it", async () =
   for (const node of cluster.nodes) {
     if (node.isRunning) assert.equal(node.status().counters.defects, 0);
   }
+});
+
+test("a node refuses an input with one level more, from a client that has not checked it", async (t) => {
+  const node = await startNode({ functions, listen: { port: 0 }, partitions: 1, logger: "silent" });
+  t.after(() => node.leave());
+  const client = httpClient<typeof functions>({
+    nodes: [node.address.replace("ws", "http")],
+    async fetch(request) {
+      const call = decodeValue(new Uint8Array(await request.arrayBuffer())) as object;
+      const body = encodeValue({ ...call, input: encodeValue([nested(1)]) }).slice();
+      return fetch(request.url, { method: "POST", headers: request.headers, body });
+    },
+  });
+  const refusal = { code: "invalid_argument", message: /encoded value is nested deeper than 64/ };
+  await assert.rejects(client.get("tree", "a").grow(1), refusal);
+  await assert.rejects(client.get("tree", "a").value(), refusal);
 });
