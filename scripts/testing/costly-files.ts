@@ -40,6 +40,7 @@ const namesByFolder = {
     "discretion",
     "index-table",
     "interests",
+    "partial-tokens",
     "random",
     "sessions",
     "tracking",

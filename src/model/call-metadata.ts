@@ -98,7 +98,7 @@ interface Options {
 
 /** Who makes a call. */
 interface CallOrigin extends Pick<CallMetadata, "principal" | "inSession"> {
-  /** Whether the caller's session needs a majority to confirm the primary, even for a handler. */
+  /** Whether the caller's session needs a majority's word on the partition, even for a handler. */
   readonly mustConfirm?: boolean | undefined;
 }
 
@@ -109,6 +109,7 @@ export function metadataOfCall(
   options: Options,
   isQuery: boolean,
 ): CallMetadata {
+  const readFrom = isQuery ? (options.readFrom ?? "primary") : "primary";
   return {
     caller: name.caller,
     number: name.number,
@@ -118,11 +119,8 @@ export function metadataOfCall(
     outbox: false,
     acks: options.acks,
     whenSplit: options.whenSplit,
-    readFrom: behalf.mustConfirm
-      ? "linearizable"
-      : isQuery
-        ? (options.readFrom ?? "primary")
-        : "primary",
+    // In a session, a query of several owners asks a majority anyway.
+    readFrom: behalf.mustConfirm && typeof readFrom !== "number" ? "linearizable" : readFrom,
     inSession: behalf.inSession,
     ageTime: 0,
     ageId: "",

@@ -55,10 +55,10 @@ export const limits = {
    * Those of the call itself take priority over those of further calls that it led to.
    */
   seenPositionsMax: 256,
-  /** The maximum length of a session token that is read. Older versions list every partition. */
+  /** The maximum length of a session token: several times what 65,536 partitions need. */
   tokenLengthMax: 1_048_576,
-  /** The maximum length of a token that this version writes. A cookie holds twice as much. */
-  writtenTokenLengthMax: 2_048,
+  /** The longest token that fits into a cookie, whose 4,096 bytes include its name. */
+  cookieTokenLengthMax: 4_000,
   /** The maximum nesting depth of `ctx.get` calls, and the maximum length of a pipe. */
   callDepthMax: 16,
   deadlineMsDefault: 30_000,

@@ -3,6 +3,7 @@
  * shown older state.
  */
 import type { PartitionId } from "./ids.ts";
+import { limits } from "./limits.ts";
 import { compareTerms, type Term } from "./term.ts";
 
 export interface LogPosition {
@@ -15,6 +16,36 @@ export interface LogPosition {
 export interface SeenPosition {
   readonly partition: PartitionId;
   readonly mark: LogPosition;
+}
+
+/**
+ * A *label* is an entry in a reply's positions that says something about the others.
+ *
+ * - `searched`: only searches have read the partitions after it.
+ * - `confirmed`: its partition's position is the end of the log, on a primary that a majority has confirmed.
+ *
+ * A label looks like a position before the first term, of a partition that the reply lists anyway. So
+ * older versions ignore it, and `newestPositions` drops it. Losing a label is always safe.
+ */
+export type Label = "searched" | "confirmed";
+
+export function labelFor(partition: PartitionId, label: Label): SeenPosition {
+  return { partition, mark: { term: { number: 0, process: label }, position: 0 } };
+}
+
+export function isLabel({ term }: LogPosition, label: Label): boolean {
+  return term.number === 0 && term.process === label;
+}
+
+/** Lists the positions of a reply, with a label before those of searches if there is room for it. */
+export function withSearched(
+  called: readonly SeenPosition[],
+  searched: readonly SeenPosition[],
+): readonly SeenPosition[] {
+  if (searched.length === 0) return called;
+  const hasRoom = called.length + searched.length < limits.seenPositionsMax;
+  const label = hasRoom ? [labelFor(searched[0]!.partition, "searched")] : [];
+  return [...called, ...label, ...searched];
 }
 
 /**

@@ -7,9 +7,12 @@
  *
  * Numbers are in base 36, and the listed process ids are in base64url. An entry gives its partition
  * as the difference from the previous entry's, and its process as an index into the list. Each
- * entry takes about eight characters. A *partial* token lacks some of its session's positions, and says
- * so by listing the process `*`, which older versions ignore. The code is kept small, because browsers load it with the
+ * entry takes about eight characters. The code is kept small, because browsers load it with the
  * client.
+ *
+ * The list of processes may hold a divider, which versions before 0.8.0 take for an unused process.
+ * Entries that name a process after it are those in `apart`. The divider is `*` if the token is
+ * partial, and `?` otherwise.
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
@@ -19,34 +22,31 @@ import type { LogPosition } from "../model/log-position.ts";
 export interface SessionToken {
   /** The partition count of the cluster that the token is from. */
   readonly partitionCount: number;
-  /** The positions, those that were seen last at the end. */
   readonly positions: ReadonlyMap<PartitionId, LogPosition>;
-  /** Whether the session has also seen partitions that are not listed. */
+  /** Whether the token leaves out what the session's searches have seen. */
   readonly isPartial: boolean;
+  /** The partitions that are `unconfirmed` if the token is partial, and `searched` otherwise (`routing/session-positions.ts`). */
+  readonly apart: ReadonlySet<PartitionId>;
 }
 
 const version = "1";
 const base = 36;
-const partialMark = "*";
 
-/** Writes a token that fits into a cookie. If need be, it leaves out the positions that were seen first. */
-export function writeToken({ partitionCount, positions, isPartial }: SessionToken): string {
-  const processes = isPartial ? [partialMark] : [];
+export function writeToken({ partitionCount, positions, isPartial, apart }: SessionToken): string {
+  const entries = [...positions].sort(([a], [b]) => a - b);
+  const processesOf = (isApart: boolean) =>
+    new Set(entries.flatMap(([at, { term }]) => (apart.has(at) === isApart ? term.process : [])));
+  const processes = [...processesOf(false)];
+  if (isPartial || apart.size > 0) processes.push(isPartial ? "*" : "?", ...processesOf(true));
   let before = 0;
-  const written = [...positions]
-    .sort(([a], [b]) => a - b)
-    .map(([partition, { term, position }]) => {
-      let place = processes.indexOf(term.process);
-      if (place < 0) place = processes.push(term.process) - 1;
-      const numbers = [partition - before, place, term.number, position];
-      before = partition;
-      return numbers.map((number) => number.toString(base)).join("-");
-    });
+  const written = entries.map(([partition, { term, position }]) => {
+    const place = processes[apart.has(partition) ? "lastIndexOf" : "indexOf"](term.process);
+    const numbers = [partition - before, place, term.number, position];
+    before = partition;
+    return numbers.map((number) => number.toString(base)).join("-");
+  });
   const names = processes.map(toText).join("~");
-  const text = [version, partitionCount.toString(base), names, written.join("~")].join(".");
-  if (text.length <= limits.writtenTokenLengthMax) return text;
-  const newer = new Map([...positions].slice(positions.size / 2 + 1));
-  return writeToken({ partitionCount, positions: newer, isPartial: true });
+  return [version, partitionCount.toString(base), names, written.join("~")].join(".");
 }
 
 /**
@@ -55,11 +55,13 @@ export function writeToken({ partitionCount, positions, isPartial }: SessionToke
  */
 export function readToken(text: string): SessionToken {
   const positions = new Map<PartitionId, LogPosition>();
+  const apart = new Set<PartitionId>();
   try {
     const [first, count = "", names = "", written = "", ...rest] = text.split(".");
     demand(first === version && rest.length === 0 && text.length <= limits.tokenLengthMax);
     const partitionCount = toNumber(count);
     const processes = partsOf(names).map(fromText);
+    const divider = [...processes, "?"].findIndex((name) => name === "*" || name === "?");
     let partition = 0;
     for (const entry of partsOf(written)) {
       const [distance, place, number, position, ...more] = entry.split("-").map(toNumber);
@@ -67,12 +69,13 @@ export function readToken(text: string): SessionToken {
       demand(process !== undefined && position !== undefined && more.length === 0);
       partition += distance!;
       demand(partition < partitionCount);
+      if (place! > divider) apart.add(partition);
       positions.set(partition, {
         term: { number: number!, process: process! },
         position: position!,
       });
     }
-    return { partitionCount, positions, isPartial: processes[0] === partialMark };
+    return { partitionCount, positions, isPartial: processes[divider] === "*", apart };
   } catch (cause) {
     const message = "this is not a session token: use what client.token() returned";
     throw new LatticeError("invalid_argument", message, { cause });

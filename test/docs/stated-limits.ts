@@ -56,7 +56,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "keys that a transaction calls, within its `deadlineMs`": count(limits.calledKeysMax),
   "keys in `ctx.transact`, with the handler's own": count(limits.transactionKeysMax),
   "encoded changes of a transaction": bytes(limits.transactionBytesMax),
-  "session token": `${count(limits.writtenTokenLengthMax)} characters`,
+  "session token": bytes(limits.tokenLengthMax),
   "partitions that one reply adds to a session": count(limits.seenPositionsMax),
   "timer id": `${count(timerIdLengthMax)} characters`,
   "time until a timer fires or a key expires": `${count(timerDelayMsMax / 86_400_000)} days`,

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
+import { labelFor, withSearched, type SeenPosition } from "../../src/model/log-position.ts";
 import { SessionPositions } from "../../src/routing/session-positions.ts";
 import { readToken, writeToken } from "../../src/wire/session-token.ts";
 
@@ -38,7 +39,7 @@ test("a token goes on where the session was", () => {
   }, /is from a cluster with 1024 partitions, but this one has 256/);
 });
 
-test("tokens keep the positions that were seen last, say if they lack others, and fit into a cookie", () => {
+test("tokens are read as they were written, and are small", () => {
   const logPosition = fc
     .tuple(
       fc.integer({ min: 1, max: 2 ** 40 }),
@@ -48,27 +49,51 @@ test("tokens keep the positions that were seen last, say if they lack others, an
     .map(([number, process, position]) => at(number, process, position));
   const positions = fc.array(fc.tuple(fc.integer({ min: 0, max: 255 }), logPosition), {
     maxLength: 300,
-    size: "max",
   });
   fc.assert(
-    fc.property(positions, (entries) => {
-      const token = { partitionCount: 256, positions: new Map(entries), isPartial: false };
-      const text = writeToken(token);
-      const { positions: kept, partitionCount, isPartial } = readToken(text);
-      const newest = [...token.positions].slice(token.positions.size - kept.size);
-      assert.deepEqual([...kept].sort(), newest.sort());
-      assert.deepEqual([partitionCount, isPartial], [256, kept.size < token.positions.size]);
-      assert.ok(text.length <= 2_048 && kept.size >= Math.min(token.positions.size, 30));
+    fc.property(positions, fc.boolean(), fc.nat(9), (entries, isPartial, step) => {
+      const apart = new Set(entries.map(([p]) => p).filter((p) => p % step === 0));
+      const token = { partitionCount: 256, positions: new Map(entries), isPartial, apart };
+      assert.deepEqual(readToken(writeToken(token)), token);
     }),
   );
-  const all = Array.from(
-    { length: 1_024 },
-    (_, p) => [p, at(9, "node-1#1764394234000123", 4_000)] as const,
-  );
-  const text = writeToken({ partitionCount: 1_024, positions: new Map(all), isPartial: false });
-  assert.ok(readToken(text).positions.size >= 100);
-  assert.equal(readToken(new SessionPositions(text).token(1_024)).isPartial, true);
+  const session = new SessionPositions("");
+  session.note(range(0, 256));
+  const text = session.token(256);
+  assert.ok(text.length < 2_600, `${text.length} characters for 256 partitions`);
   assert.match(text, /^[\w.~-]+$/, "it can stand in a URL and in a header");
+});
+
+function range(from: number, to: number): SeenPosition[] {
+  const mark = at(9, "node-1#1764394234000123", 4_000);
+  return Array.from({ length: to - from }, (_, index) => ({ partition: from + index, mark }));
+}
+
+test("a token leaves out what only searches have seen, and only if it would outgrow a cookie", () => {
+  let session = new SessionPositions("");
+  const goOn = (seen: readonly SeenPosition[]) => {
+    session.note(seen);
+    session = new SessionPositions(session.token(1_024));
+    const { positions, isPartial } = readToken(session.token(1_024));
+    return [positions.size, isPartial];
+  };
+  assert.deepEqual(goOn(withSearched(range(0, 1), range(1, 200))), [200, false]);
+  assert.deepEqual(goOn(withSearched(range(1, 2), range(0, 200))), [200, false]);
+  assert.deepEqual(goOn(withSearched([], range(200, 380))), [380, false]);
+  assert.deepEqual(goOn(withSearched([], range(380, 500))), [2, true]);
+  assert.deepEqual(goOn(withSearched(range(2, 3), range(3, 9))), [3, true]);
+  const forgotten = () => [0, 1, 2, 3].filter((partition) => session.hasForgotten(partition));
+  assert.deepEqual(forgotten(), [2, 3]);
+  goOn([...range(2, 3), labelFor(2, "confirmed")]);
+  assert.deepEqual(forgotten(), [3]);
+  assert.deepEqual(goOn(range(0, 1_024)), [1_024, true]);
+});
+
+test("a token of calls alone stays whole, however long it is", () => {
+  const session = new SessionPositions("");
+  session.note(range(0, 1_024));
+  const { positions, isPartial } = readToken(session.token(1_024));
+  assert.deepEqual([positions.size, isPartial], [1_024, false]);
 });
 
 test("what is no token is refused, whatever it is", () => {

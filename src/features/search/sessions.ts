@@ -3,7 +3,7 @@
  * confirms each primary before it is read. What the search has shown is then added to the session.
  */
 import type { PartitionId } from "../../model/ids.ts";
-import type { SeenPosition } from "../../model/log-position.ts";
+import { labelFor, type SeenPosition } from "../../model/log-position.ts";
 import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -42,5 +42,7 @@ export function positionsOf(runtime: Runtime, partitions: readonly PartitionId[]
 
 /** Adds what a search has shown to the session of the turn that made it. */
 export function noteSearched(turn: Turn, seen: readonly SeenPosition[]): void {
-  turn.noteSeen(seen, Math.max(turn.seenByAsks.length, searchedPositionsMax));
+  if (seen.length === 0) return;
+  const labelled = [labelFor(seen[0]!.partition, "searched"), ...seen];
+  turn.noteSeen(labelled, Math.max(turn.seenByAsks.length, searchedPositionsMax));
 }

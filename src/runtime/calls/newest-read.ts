@@ -136,10 +136,11 @@ class NewestRead implements CallUnderWay {
     const replica = serving.replica(address.partition);
     this.#ownersSetAt = replica?.reads.ownersSetAt;
     this.#owners = startingAt(self, replica?.owners?.processes.map(nodeOf) ?? []);
-    const { readFrom } = call.metadata;
+    const { readFrom, inSession } = call.metadata;
     const count = typeof readFrom === "number" ? readFrom : 1;
     // A caller that asks for a majority gets one, even if there are more owners while they change.
-    const least = count > replicas / 2 ? majority(this.#owners.length) : 0;
+    // So does a session, which may have forgotten what it has seen here.
+    const least = count > replicas / 2 || inSession ? majority(this.#owners.length) : 0;
     this.#needed = Math.min(Math.max(count, least), this.#owners.length);
   }
 

@@ -9,7 +9,7 @@ import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
+import { newestPositions, withSearched, type SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { Logger, Timers } from "../../platform/platform.ts";
 import { errorCodeOf } from "../../routing/retry-policy.ts";
@@ -150,7 +150,8 @@ export class NodeRequests {
     };
     const reply = (value: Uint8Array): void => {
       const flags = seen === undefined ? 0 : replyFlags.seen;
-      end({ type: "reply", id, flags, copies: 0, hops, node, seen, value });
+      const listed = seen && withSearched([], seen);
+      end({ type: "reply", id, flags, copies: 0, hops, node, seen: listed, value });
     };
     const isWanted = (): boolean => isOpen;
     this.#respond(() => ({

@@ -11,10 +11,10 @@
 import { stricterAcks, type Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { Trace } from "../../definition/contexts.ts";
-import { callId, type EntityName } from "../../model/ids.ts";
+import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { isCutShort, LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
+import { isLabel, newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -569,9 +569,22 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.omitsSeen === true;
   }
 
+  /** Whether a partition is in `seenByAsks` only because of a search. */
+  hasOnlySearched(partition: PartitionId): boolean {
+    return this.#extras?.searched?.has(partition) === true;
+  }
+
   noteSeen(seen: readonly SeenPosition[], countMax = limits.seenPositionsMax - 3): void {
     if (seen.length === 0) return;
     const extras = this.#open();
+    const known = new Set(this.seenByAsks.map(({ partition }) => partition));
+    let isSearched = false;
+    for (const { partition, mark } of seen) {
+      isSearched ||= isLabel(mark, "searched");
+      if (!isSearched) extras.searched?.delete(partition);
+      else if (!known.has(partition)) (extras.searched ??= new Set()).add(partition);
+      known.add(partition);
+    }
     const all = newestPositions([...(extras.seen ?? nothingSeen), ...seen]);
     extras.omitsSeen ||= all.length > countMax;
     extras.seen = all.slice(0, countMax);
@@ -777,6 +790,7 @@ export class TurnExtras {
   recordingKeys: Set<EntityName> | undefined = undefined;
   relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;
+  searched: Set<PartitionId> | undefined = undefined;
   trace: Trace | undefined = undefined;
   span: RecordedSpan | undefined = undefined;
 }

@@ -2,9 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
-import { partitionOf } from "../../../src/ring/partition.ts";
-import { createTestCluster, type TestCluster } from "../../../src/testing/test-cluster.ts";
-import { readToken } from "../../../src/wire/session-token.ts";
+import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 
 const define = defineFunction.with({ strict: true });
 const todo = define({
@@ -16,12 +14,6 @@ const todo = define({
       ctx.state.owner.set(owner);
     },
     give: (ctx, owner: string) => ctx.state.owner.set(owner),
-    look: (ctx) => ctx.state.owner.value,
-    swap(ctx, owner: string): string {
-      const former = ctx.state.owner.value;
-      ctx.state.owner.set(owner);
-      return former;
-    },
   },
   queries: { owner: (ctx) => ctx.state.owner.value },
 });
@@ -151,66 +143,4 @@ test("what a client's search has shown, no copy hides from its session", async (
     .with({ ...soon, readFrom: "any" })
     .owner();
   assert.notEqual(await outcomeOf(owner), "");
-});
-
-/** Returns the token of a session that has seen `milk`, and then so many partitions that it lacks that one. */
-async function tokenWithoutMilk(
-  cluster: TestCluster<typeof functions>,
-  id: string,
-  unreachable: string,
-): Promise<string> {
-  const session = cluster.node(id).session();
-  await session.get("todo", "milk").give("ann");
-  const placeOf = (key: string) => partitionOf("todo", key, 512);
-  const keys = Array.from({ length: 1_000 }, (_, at) => `${at}`);
-  const others = keys.filter(
-    (key) => placeOf(key) !== placeOf("milk") && cluster.primaryOf("todo", key) !== unreachable,
-  );
-  await Promise.all(others.map((key) => session.get("todo", key).owner()));
-  const token = session.token();
-  assert.ok(token.length <= 2_048, `the token has ${token.length} characters`);
-  assert.equal(readToken(token).positions.has(placeOf("milk")), false);
-  return token;
-}
-
-test("a token fits into a cookie, and a replaced primary answers nothing for what it has left out", async (t) => {
-  const cluster = await createTestCluster({ functions, partitions: 512 });
-  t.after(() => cluster.close());
-  const [lost, ...rest] = cluster.ownersOf("todo", "milk") as Owners;
-  // A primary that is paused does not notice that it is replaced.
-  cluster.split([lost], rest);
-  cluster.pause(lost);
-  await cluster.advance(30_000);
-  const token = await tokenWithoutMilk(cluster, rest[0], lost);
-  cluster.resume(lost);
-  const milk = cluster.node(lost).session({ token }).get("todo", "milk").with(soon);
-  const calls = [
-    milk.owner(),
-    milk.with({ readFrom: "any" }).owner(),
-    milk.look(),
-    milk.with({ acks: 1 }).swap("bob"),
-  ];
-  assert.deepEqual(
-    (await Promise.allSettled(calls)).map(({ status }) => status),
-    Array(4).fill("rejected"),
-  );
-  cluster.heal();
-  await cluster.advance(30_000);
-  assert.equal(await milk.with({ readFrom: "any" }).owner(), "ann");
-});
-
-test("no copy hides from a client what its token has left out", async (t) => {
-  const cluster = await createTestCluster({ functions, partitions: 512 });
-  t.after(() => cluster.close());
-  const [primary, other, behind] = cluster.ownersOf("todo", "milk") as Owners;
-  cluster.split([behind], [primary, other]);
-  const token = await tokenWithoutMilk(cluster, primary, behind);
-  for (let count = 0; count < 12; count++) {
-    const client = await cluster.connect({ token });
-    const owner = client
-      .get("todo", "milk")
-      .with({ ...soon, readFrom: "any" })
-      .owner();
-    assert.notEqual(await outcomeOf(owner), "");
-  }
 });
