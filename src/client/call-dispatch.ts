@@ -53,7 +53,6 @@ export class CallDispatch {
     this.#caller = caller;
     this.#session = session;
     this.#random = random;
-    // The node fills in the principal from the client's login.
   }
 
   /** Sends a call to the best node there is, or lets it wait for one. */
@@ -189,6 +188,7 @@ export class CallDispatch {
     const name = { caller, number, path: "", endsAt };
     const session = this.#session;
     const mustConfirm = session?.hasForgotten(call.partition);
+    // The node fills in the principal from the client's login.
     const behalf = { principal: "", inSession: session !== undefined, mustConfirm };
     const metadata = metadataOfCall(name, behalf, call.request.options, call.isQuery);
     if (call.attempts?.keepsAge === true && call.ageTime === 0) {

@@ -57,8 +57,6 @@ export const limits = {
   seenPositionsMax: 256,
   /** The maximum length of a session token: several times what 65,536 partitions need. */
   tokenLengthMax: 1_048_576,
-  /** The longest token that fits into a cookie, whose 4,096 bytes include its name. */
-  cookieTokenLengthMax: 4_000,
   /** The maximum nesting depth of `ctx.get` calls, and the maximum length of a pipe. */
   callDepthMax: 16,
   deadlineMsDefault: 30_000,

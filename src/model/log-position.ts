@@ -34,7 +34,8 @@ export function labelFor(partition: PartitionId, label: Label): SeenPosition {
 }
 
 export function isLabel({ term }: LogPosition, label: Label): boolean {
-  return term.number === 0 && term.process === label;
+  // A real process id contains "#".
+  return term.process === label;
 }
 
 /** Lists the positions of a reply, with a label before those of searches if there is room for it. */

@@ -9,28 +9,26 @@
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
-import { limits } from "../model/limits.ts";
 import {
   isLabel,
   isNewerPosition,
   type LogPosition,
   type SeenPosition,
 } from "../model/log-position.ts";
-import { readToken, writeToken } from "../wire/session-token.ts";
+import { emptyToken, readToken, writeToken } from "../wire/session-token.ts";
 
-/**
- * How a session knows a partition. It only ever moves down this list.
- *
- * - `searched`: from searches alone.
- * - `unconfirmed`: from a call since the token became partial. A call reports when its own key last
- *   changed, so a search that the token has left out may have seen more.
- * - `called`: from a call, and the position covers all that the session has seen there.
- */
-type Source = "searched" | "unconfirmed" | "called";
+/** The longest token that fits into a cookie, whose 4,096 bytes include its name. */
+const cookieLengthMax = 4_000;
 
 export class SessionPositions {
   readonly #positions: Map<PartitionId, LogPosition>;
-  readonly #sources = new Map<PartitionId, Source>();
+  /** The partitions that the session knows from more than searches. */
+  readonly #called: Set<PartitionId>;
+  /**
+   * Those of them whose positions cover all that the session has seen there. A call reports when its
+   * own key last changed, so with a partial token, it takes a `confirmed` position to settle a partition.
+   */
+  readonly #settled: Set<PartitionId>;
   /** The partition count of the cluster that issued the session's token; 0 without a token. */
   readonly #partitionCount: number;
   /** Whether that token was partial. */
@@ -38,13 +36,12 @@ export class SessionPositions {
 
   /** @param token the token of a session to continue, or "" to start a new session */
   constructor(token: string) {
-    const read = token === "" ? undefined : readToken(token);
-    this.#positions = new Map(read?.positions);
-    this.#partitionCount = read?.partitionCount ?? 0;
-    this.#isPartial = read?.isPartial ?? false;
-    const other = this.#isPartial ? "unconfirmed" : "searched";
-    for (const partition of this.#positions.keys())
-      this.#sources.set(partition, read!.apart.has(partition) ? other : "called");
+    const { positions, partitionCount, isPartial, settled } = readToken(token || emptyToken);
+    this.#positions = positions;
+    this.#called = new Set(isPartial ? positions.keys() : settled);
+    this.#settled = settled;
+    this.#partitionCount = partitionCount;
+    this.#isPartial = isPartial;
   }
 
   /**
@@ -67,37 +64,30 @@ export class SessionPositions {
 
   /** Whether the session may have seen more of a partition than `seenOf` says. A majority must then confirm its call. */
   hasForgotten(partition: PartitionId): boolean {
-    return this.#isPartial && this.#sources.get(partition) !== "called";
+    return this.#isPartial && !this.#settled.has(partition);
   }
 
   /** Adds the positions of one reply. */
   note(seen: readonly SeenPosition[]): void {
-    let source: Source = this.#isPartial ? "unconfirmed" : "called";
+    let isSearched = false;
     for (const { partition, mark } of seen) {
-      if (isLabel(mark, "searched")) source = "searched";
-      else if (isLabel(mark, "confirmed")) this.#sources.set(partition, "called");
-      else {
-        if (isNewerPosition(mark, this.seenOf(partition))) this.#positions.set(partition, mark);
-        if ((this.#sources.get(partition) ?? "searched") === "searched")
-          this.#sources.set(partition, source);
-      }
+      if (isNewerPosition(mark, this.#positions.get(partition)))
+        this.#positions.set(partition, mark);
+      isSearched ||= isLabel(mark, "searched");
+      if (isSearched) continue;
+      this.#called.add(partition);
+      if (!this.#isPartial || isLabel(mark, "confirmed")) this.#settled.add(partition);
     }
   }
 
   token(partitionCount: number): string {
-    const positions = new Map(this.#positions);
-    const searched = this.#knownAs("searched");
-    if (!this.#isPartial) {
-      const whole = writeToken({ partitionCount, positions, isPartial: false, apart: searched });
-      if (whole.length <= limits.cookieTokenLengthMax || searched.size === 0) return whole;
-    }
-    for (const partition of searched) positions.delete(partition);
-    const apart = this.#knownAs("unconfirmed");
-    return writeToken({ partitionCount, positions, isPartial: true, apart });
-  }
-
-  #knownAs(source: Source): Set<PartitionId> {
-    return new Set([...this.#sources.keys()].filter((at) => this.#sources.get(at) === source));
+    const write = (positions: Map<PartitionId, LogPosition>, isPartial: boolean) =>
+      writeToken({ partitionCount, positions, isPartial, settled: this.#settled });
+    const called = new Map([...this.#positions].filter(([at]) => this.#called.has(at)));
+    const whole = write(this.#positions, false);
+    const mayStay =
+      whole.length <= cookieLengthMax || called.size === this.#positions.size;
+    return mayStay && !this.#isPartial ? whole : write(called, true);
   }
 }
 

@@ -10,9 +10,8 @@
  * entry takes about eight characters. The code is kept small, because browsers load it with the
  * client.
  *
- * The list of processes may hold a divider, which versions before 0.8.0 take for an unused process.
- * Entries that name a process after it are those in `apart`. The divider is `*` if the token is
- * partial, and `?` otherwise.
+ * The list of processes may hold marks, which versions before 0.8.0 take for unused processes. It
+ * begins with `*` if the token is partial. An entry is not `settled` if a `?` comes just before its process.
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
@@ -22,29 +21,41 @@ import type { LogPosition } from "../model/log-position.ts";
 export interface SessionToken {
   /** The partition count of the cluster that the token is from. */
   readonly partitionCount: number;
-  readonly positions: ReadonlyMap<PartitionId, LogPosition>;
+  readonly positions: Map<PartitionId, LogPosition>;
   /** Whether the token leaves out what the session's searches have seen. */
   readonly isPartial: boolean;
-  /** The partitions that are `unconfirmed` if the token is partial, and `searched` otherwise (`routing/session-positions.ts`). */
-  readonly apart: ReadonlySet<PartitionId>;
+  /** The partitions that were called, and whose positions cover all that the session has seen there. */
+  readonly settled: Set<PartitionId>;
 }
 
 const version = "1";
 const base = 36;
+/** A token without positions, from no cluster. */
+export const emptyToken = "1.0..";
 
-export function writeToken({ partitionCount, positions, isPartial, apart }: SessionToken): string {
-  const entries = [...positions].sort(([a], [b]) => a - b);
-  const processesOf = (isApart: boolean) =>
-    new Set(entries.flatMap(([at, { term }]) => (apart.has(at) === isApart ? term.process : [])));
-  const processes = [...processesOf(false)];
-  if (isPartial || apart.size > 0) processes.push(isPartial ? "*" : "?", ...processesOf(true));
+export function writeToken({
+  partitionCount,
+  positions,
+  isPartial,
+  settled,
+}: SessionToken): string {
+  const processes = isPartial ? ["*"] : [];
   let before = 0;
-  const written = entries.map(([partition, { term, position }]) => {
-    const place = processes[apart.has(partition) ? "lastIndexOf" : "indexOf"](term.process);
-    const numbers = [partition - before, place, term.number, position];
-    before = partition;
-    return numbers.map((number) => number.toString(base)).join("-");
-  });
+  const written = [...positions]
+    .sort(([a], [b]) => a - b)
+    .map(([partition, { term, position }]) => {
+      const isSettled = settled.has(partition);
+      let place = processes.findIndex(
+        (name, at) => name === term.process && (processes[at - 1] !== "?") === isSettled,
+      );
+      if (place < 0) {
+        if (!isSettled) processes.push("?");
+        place = processes.push(term.process) - 1;
+      }
+      const numbers = [partition - before, place, term.number, position];
+      before = partition;
+      return numbers.map((number) => number.toString(base)).join("-");
+    });
   const names = processes.map(toText).join("~");
   return [version, partitionCount.toString(base), names, written.join("~")].join(".");
 }
@@ -55,13 +66,12 @@ export function writeToken({ partitionCount, positions, isPartial, apart }: Sess
  */
 export function readToken(text: string): SessionToken {
   const positions = new Map<PartitionId, LogPosition>();
-  const apart = new Set<PartitionId>();
+  const settled = new Set<PartitionId>();
   try {
     const [first, count = "", names = "", written = "", ...rest] = text.split(".");
     demand(first === version && rest.length === 0 && text.length <= limits.tokenLengthMax);
     const partitionCount = toNumber(count);
     const processes = partsOf(names).map(fromText);
-    const divider = [...processes, "?"].findIndex((name) => name === "*" || name === "?");
     let partition = 0;
     for (const entry of partsOf(written)) {
       const [distance, place, number, position, ...more] = entry.split("-").map(toNumber);
@@ -69,13 +79,13 @@ export function readToken(text: string): SessionToken {
       demand(process !== undefined && position !== undefined && more.length === 0);
       partition += distance!;
       demand(partition < partitionCount);
-      if (place! > divider) apart.add(partition);
+      if (processes[place! - 1] !== "?") settled.add(partition);
       positions.set(partition, {
         term: { number: number!, process: process! },
         position: position!,
       });
     }
-    return { partitionCount, positions, isPartial: processes[divider] === "*", apart };
+    return { partitionCount, positions, isPartial: processes[0] === "*", settled };
   } catch (cause) {
     const message = "this is not a session token: use what client.token() returned";
     throw new LatticeError("invalid_argument", message, { cause });

@@ -52,8 +52,8 @@ test("tokens are read as they were written, and are small", () => {
   });
   fc.assert(
     fc.property(positions, fc.boolean(), fc.nat(9), (entries, isPartial, step) => {
-      const apart = new Set(entries.map(([p]) => p).filter((p) => p % step === 0));
-      const token = { partitionCount: 256, positions: new Map(entries), isPartial, apart };
+      const settled = new Set(entries.map(([p]) => p).filter((p) => p % step === 0));
+      const token = { partitionCount: 256, positions: new Map(entries), isPartial, settled };
       assert.deepEqual(readToken(writeToken(token)), token);
     }),
   );
