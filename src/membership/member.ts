@@ -6,11 +6,13 @@
  * follow from that. Strings and numbers also need a bound in `isSound`.
  */
 import type { NodeId } from "../model/ids.ts";
-import { limits } from "../model/limits.ts";
 import { isLinkLocal } from "../model/link-local.ts";
 import type { MemberIdentity, MemberStatus, MemberUpdate } from "../wire/membership-messages.ts";
 import { hashText } from "../model/hash-text.ts";
 import { refutationsMax } from "./precedence.ts";
+
+/** The maximum length of a node id, in UTF-16 units. */
+const nodeIdLengthMax = 128;
 
 /**
  * A record of the member table. It is immutable, so an old record can be compared with its
@@ -94,8 +96,8 @@ export function digestPart(member: Member): number {
  */
 export function isSound(statement: MemberUpdate): boolean {
   return (
-    isText(statement.id, 1, limits.nodeIdLengthMax) &&
-    isText(statement.from, 1, limits.nodeIdLengthMax) &&
+    isText(statement.id, 1, nodeIdLengthMax) &&
+    isText(statement.from, 1, nodeIdLengthMax) &&
     isText(statement.address, 0, addressCharsMax) &&
     !isLinkLocal(hostOf(statement.address)) &&
     isText(statement.zone, 0, zoneCharsMax) &&

@@ -10,8 +10,6 @@ export const limits = {
   claimsMax: 256,
   /** The maximum length of a function, handler or query name, in UTF-16 units. */
   nameLengthMax: 128,
-  /** The maximum length of a node id, in UTF-16 units. */
-  nodeIdLengthMax: 128,
   /**
    * The maximum number of elements nested in one value, containers included; more would not fit the
    * payload limits anyway.
@@ -68,11 +66,6 @@ export const limits = {
   watermarkLagMs: 10_000,
 
   /**
-   * The maximum number of bytes queued for a slow client before changes are replaced by a single
-   * resync.
-   */
-  slowClientResyncBytes: 4 * 1024 * 1024,
-  /**
    * The maximum number of bytes queued for a client or node that has stopped reading. Beyond it,
    * the connection is closed.
    */
@@ -92,19 +85,12 @@ export const limits = {
    */
   eventBytesMax: 256 * 1024,
   emittedBytesMax: 2 * 1024 * 1024,
-  /** The default number of events that an entity keeps for readers. */
-  eventsKeptDefault: 100,
   eventsKeptMax: 50_000,
   /**
    * The maximum total size of the events that an entity keeps for readers and lagging subscribers.
    * Beyond it the oldest are dropped.
    */
   feedBytesMax: 8 * 1024 * 1024,
-  /**
-   * The maximum number of pending subscriptions to one entity's events. A subscription is pending
-   * until it is registered with a relay, which fans the events out.
-   */
-  enrolmentsMax: 65_536,
 
   /**
    * The maximum number of tasks per entity. `taskRecordsBytesMax` bounds their records together.
@@ -114,7 +100,6 @@ export const limits = {
   /** How many failed tasks an entity keeps. `failedTasksBytesMax` bounds their total size. */
   failedTasksMax: 50_000,
   failedTasksBytesMax: 64 * 1024 * 1024,
-  failedTaskKeptMs: 7 * 86_400_000,
 
   /** The maximum encoded size of one broadcast. */
   broadcastBytesMax: 64 * 1024,
@@ -150,7 +135,4 @@ export const limits = {
 
   /** The maximum size of the code of one deploy, with its dependencies. */
   bundleBytesMax: 64 * 1024 * 1024,
-
-  /** The maximum number of members in one membership message. */
-  membersPerMessageMax: 512,
 } as const;

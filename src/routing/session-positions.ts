@@ -85,8 +85,7 @@ export class SessionPositions {
       writeToken({ partitionCount, positions, isPartial, settled: this.#settled });
     const called = new Map([...this.#positions].filter(([at]) => this.#called.has(at)));
     const whole = write(this.#positions, false);
-    const mayStay =
-      whole.length <= cookieLengthMax || called.size === this.#positions.size;
+    const mayStay = whole.length <= cookieLengthMax || called.size === this.#positions.size;
     return mayStay && !this.#isPartial ? whole : write(called, true);
   }
 }

@@ -19,6 +19,8 @@ import { maxValueDepth } from "../../src/model/value.ts";
 import { computeQueueMax } from "../../src/features/compute/thread-pool.ts";
 import { fullShare } from "../../src/runtime/partitions/memory-watch.ts";
 import { maxTableMembers } from "../../src/routing/routing-table.ts";
+import { enrolmentsMax } from "../../src/features/events/operations.ts";
+import { slowClientResyncBytes } from "../../src/runtime/clients/client-sessions.ts";
 import { documentBytesMax } from "../../src/state/documents/document-section.ts";
 import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
 import { parkedBytesMax } from "../../src/state/envelope/parked-sends.ts";
@@ -105,8 +107,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "encoded data of a broadcast": bytes(limits.broadcastBytesMax),
   "broadcasts per handler run": count(limits.broadcastsPerRunMax),
   "unread broadcasts (256 bytes each, plus data)": bytes(limits.broadcastBacklogBytes),
-  "unsent data on a listener's connection": bytes(limits.slowClientResyncBytes),
-  "keys starting to follow one key at the same time": count(limits.enrolmentsMax),
+  "unsent data on a listener's connection": bytes(slowClientResyncBytes),
+  "keys starting to follow one key at the same time": count(enrolmentsMax),
   "pending `whileConnected` handlers per key": count(leasesMax),
   "one update": bytes(editorLimits.updateBytesMax),
   "one update from a synced `y-websocket` client": bytes(editorLimits.liveUpdateBytesMax),

@@ -35,6 +35,12 @@ import { gapOf, readEvents } from "./read.ts";
 import { reroute } from "./routes.ts";
 import type { EventServices } from "./services.ts";
 
+/**
+ * The maximum number of pending subscriptions to one entity's events. A subscription is pending
+ * until it is registered with a relay, which fans the events out.
+ */
+export const enrolmentsMax = 65_536;
+
 /** A relay refuses further events while more than this many bytes wait at its cursor. */
 const relayBytesMax = limits.feedBytesMax / 32;
 
@@ -102,7 +108,7 @@ function follow(draft: Draft, turn: Turn, services: TurnServices): void {
   const { feed } = draft;
   const [table, member] = [tables.enrolments(functionName), messages.memberOf(token, key)];
   if (joins && feed.get(table, member) !== undefined) return;
-  if (joins && feed.sizeOf(table) >= limits.enrolmentsMax) {
+  if (joins && feed.sizeOf(table) >= enrolmentsMax) {
     const message = `${turn.name}: too many keys have just begun to follow it: try again later`;
     throw new LatticeError("overloaded", message);
   }

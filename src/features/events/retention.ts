@@ -12,6 +12,9 @@ import { Queues } from "./queues.ts";
 import type { Route } from "./routes.ts";
 import type { EventServices } from "./services.ts";
 
+/** The default number of events that an entity keeps for readers. */
+const eventsKeptDefault = 100;
+
 /**
  * How long events are kept for a following function that this node does not define, because a
  * deploy may be in progress.
@@ -64,7 +67,7 @@ export function keptUntil(
   tasks: () => TaskRecords,
   { keepRules }: EventServices,
 ): (number: number) => HybridTime {
-  const { eventsKept = limits.eventsKeptDefault, eventsKeptMs = Infinity } = registered.settings;
+  const { eventsKept = eventsKeptDefault, eventsKeptMs = Infinity } = registered.settings;
   const keptFrom = feed.next - (registered.name === relayFunction ? 0 : eventsKept);
   const keepings = keepRules.map((rule) => rule(registered, tasks));
   const { firstAwaited } = feed;

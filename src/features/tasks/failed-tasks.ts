@@ -18,6 +18,8 @@ import { failedTaskRecords } from "../../state/envelope/failed-task-records.ts";
 import { recordBytes, TaskRecords } from "../../state/envelope/task-records.ts";
 import { StoredTask } from "./stored-task.ts";
 
+const failedTaskKeptMs = 7 * 86_400_000;
+
 export type FailedTask = FailedTaskView & {
   readonly token: string;
   /** The error's message with what a handler threw, which only operators may see. */
@@ -120,7 +122,7 @@ export class FailedTasks {
 
   /** Removes the tasks that are older than a week, and the oldest others if the key is full. */
   trim(now: number): void {
-    const keptSince = now - limits.failedTaskKeptMs;
+    const keptSince = now - failedTaskKeptMs;
     const tasks = this.all().sort((a, b) => b.failedAt - a.failedAt);
     this.#recount(tasks);
     if (this.#total("droppedAt") <= keptSince) this.#setTotal("droppedCount", 0);
@@ -161,7 +163,7 @@ export class FailedTasks {
   }
 
   #trimAfter(oldestAt: number): void {
-    this.#setTotal("trimAt", oldestAt + limits.failedTaskKeptMs + trimDelayMs);
+    this.#setTotal("trimAt", oldestAt + failedTaskKeptMs + trimDelayMs);
   }
 
   #latest(id: string): Latest | undefined {

@@ -34,6 +34,12 @@ import type { Routes } from "../cluster/routes.ts";
 import { ConnectionCalls } from "./connection-calls.ts";
 import type { ConnectedClient } from "./connected-client.ts";
 
+/**
+ * The maximum number of bytes queued for a slow client before changes are replaced by a single
+ * resync.
+ */
+export const slowClientResyncBytes = 4 * 1024 * 1024;
+
 /** Changes to the routing table within this time are sent to each client as one message. */
 const tableDebounceMs = 20;
 
@@ -262,7 +268,7 @@ export class ClientSessions {
   /** Whether a client's connection is open and has room for more messages. */
   hasRoom(link: number): boolean {
     const bufferedBytes = this.#sessions.get(link)?.channel.bufferedBytes ?? Infinity;
-    return bufferedBytes < limits.slowClientResyncBytes;
+    return bufferedBytes < slowClientResyncBytes;
   }
 
   /**

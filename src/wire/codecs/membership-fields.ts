@@ -1,5 +1,4 @@
 /** The wire format of membership messages. Node ids and zones repeat, so they are interned. */
-import { limits } from "../../model/limits.ts";
 import {
   bool,
   float,
@@ -15,6 +14,9 @@ import {
 import { addressBytesMax } from "./greeting-fields.ts";
 import type { MembershipMessage, MemberUpdate } from "../membership-messages.ts";
 
+/** The maximum number of members in one membership message. */
+const membersPerMessageMax = 512;
+
 const update: Field<MemberUpdate> = struct<MemberUpdate>({
   id: name,
   boot: varint,
@@ -29,7 +31,7 @@ const update: Field<MemberUpdate> = struct<MemberUpdate>({
   from: name,
 });
 
-const updates = list(update, limits.membersPerMessageMax);
+const updates = list(update, membersPerMessageMax);
 
 export const membershipField: Field<MembershipMessage> = union<MembershipMessage>({
   ping: { code: 1, fields: { sequence: varint, target: name, updates } },
