@@ -84,8 +84,8 @@ export interface SpanStart {
 }
 
 export interface Span {
-  /** A valid traceparent, or `undefined` if the tracer has given the span no valid ids. */
-  readonly traceparent: string | undefined;
+  /** A valid traceparent, or "" if the tracer has given the span no valid ids. */
+  readonly traceparent: string;
   /** Runs `code` with this span active, so that the spans it starts become children. */
   run<T>(code: () => T): T;
   /** Ends the span, and marks it as failed if `error` is given. */

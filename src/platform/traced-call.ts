@@ -32,7 +32,7 @@ export function traced<C extends OutgoingCall, T>(
   return async (call) => {
     const span = tracer.begin(spanOf(call, "client", call.options.traceparent ?? undefined));
     try {
-      const { traceparent = call.options.traceparent } = span;
+      const traceparent = span.traceparent || call.options.traceparent;
       const result = await make({ ...call, options: { ...call.options, traceparent } });
       span.end();
       return result;

@@ -29,7 +29,7 @@ interface Registered {
 /** The global key under which every copy of the OpenTelemetry API keeps registered providers. */
 const registeredKey = Symbol.for("opentelemetry.js.api.1");
 
-const unrecorded: Span = { traceparent: undefined, run: (code) => code(), end: () => undefined };
+const unrecorded: Span = { traceparent: "", run: (code) => code(), end: () => undefined };
 
 /**
  * Returns a tracer for the program's OpenTelemetry provider. If no provider is registered, returns
@@ -94,8 +94,8 @@ function below({ ROOT_CONTEXT, trace }: Api, parent: string): Context {
 }
 
 /** A tracer that records nothing gives ids of zeros, and OpenTelemetry allows ids in upper case. */
-function textOf({ traceId, spanId, traceFlags }: SpanContext): string | undefined {
+function textOf({ traceId, spanId, traceFlags }: SpanContext): string {
   const flags = traceFlags.toString(16).padStart(2, "0");
   const text = traceparentOf(traceId, spanId, flags).toLowerCase();
-  return isTraceparent(text) ? text : undefined;
+  return isTraceparent(text) ? text : "";
 }

@@ -440,10 +440,10 @@ export class CallServer {
       ...spanOf(call, "client", call.metadata.trace),
       name: "forward",
     });
-    const trace = span?.traceparent;
+    const trace = span?.traceparent ?? "";
     const passedOn: CallMessage = {
       ...call,
-      metadata: trace === undefined ? call.metadata : { ...call.metadata, trace },
+      metadata: trace === "" ? call.metadata : { ...call.metadata, trace },
       partition,
       tableId: routes.tableId >>> 0,
       hop: call.hop + 1,

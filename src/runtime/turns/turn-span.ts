@@ -47,7 +47,7 @@ export class RecordedSpan {
     this.#tracer = tracer;
     this.#span = tracer.begin(spanOf({ functionName, key, operation }, "server", metadata.trace));
     const { traceparent } = this.#span;
-    if (traceparent === undefined) return;
+    if (traceparent === "") return;
     const ids = { traceId: traceIdOf(traceparent), spanId: spanIdOf(traceparent) };
     this.trace = Object.freeze({ ...ids, traceparent });
   }

@@ -9,7 +9,7 @@ const shop = define({
   state: { name: crdt.register(""), sales: crdt.table<number, number>() },
   index: { name: ({ name }) => name.value },
   handlers: {
-    open(ctx, name: string) {
+    start(ctx, name: string) {
       ctx.state.name.set(name);
       for (let day = 0; day < 1_500; day++) ctx.state.sales.set(day, 1);
     },
@@ -20,8 +20,8 @@ const shop = define({
 test("searches have contains, notIn, first and toArray, and a range may have no limit", async () => {
   await using cluster = await createTestCluster({ functions: { shop } });
   const { client } = cluster;
-  await client.get("shop", "a").open("Tea House");
-  await client.get("shop", "b").open("Bakery");
+  await client.get("shop", "a").start("Tea House");
+  await client.get("shop", "b").start("Bakery");
   assert.equal((await client.find("shop", { name: { contains: "house" } }).first())?.key, "a");
   const others = await client.find("shop", { name: { notIn: ["Tea House"] } }).toArray();
   assert.deepEqual(others.map(({ key }) => key), ["b"]);
