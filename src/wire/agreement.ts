@@ -10,7 +10,7 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
  * every message.
  */
 export const protocolMin = 7;
-export const protocolMax = 14;
+export const protocolMax = 15;
 /** The oldest protocol version allowed between nodes. Older versions are supported only for clients. */
 export const nodeProtocolMin = 14;
 

@@ -41,9 +41,9 @@ test("equals agree", () => {
 });
 
 test("a protocol without a common version is refused first", () => {
-  const refused = agree(mine, { ...theirs, protocolMin: 15, protocolMax: 16, cluster: "other" });
+  const refused = agree(mine, { ...theirs, protocolMin: 16, protocolMax: 17, cluster: "other" });
   assert.equal(refused?.code, "protocol_mismatch");
-  assert.match(refused.message, /^you speak protocol 15 to 16, this node 14: upgrade/);
+  assert.match(refused.message, /^you speak protocol 16 to 17, this node 14 to 15: upgrade/);
 });
 
 test("version 7 is spoken with clients, and not between nodes", () => {
