@@ -18,6 +18,17 @@ export interface TurnServices {
   readonly moves?: Moves;
   /** It is absent where there is no outbox. */
   readonly background?: Background;
+  /** It is absent where there is no cluster, and so no earlier version. */
+  readonly upgrade?: Upgrade;
+}
+
+/** What turns need to know about the cluster's upgrade from version 0.7.0 or earlier. */
+export interface Upgrade {
+  /**
+   * The cluster time at which such a version last ran in this cluster. It is `Infinity` while one of its
+   * nodes may be a member, and `-Infinity` if the cluster and its data have never known one.
+   */
+  readonly endedAt: number;
 }
 
 /** What the asks of sends and triggers need from the node (`outbox/background-asks.ts`). */
