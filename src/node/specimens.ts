@@ -27,7 +27,9 @@ import { NodeCall } from "../runtime/calls/node-call.ts";
 import { ServedCall } from "../runtime/calls/served-call.ts";
 import { SharedRun, SharingRequest } from "../runtime/calls/shared-runs.ts";
 import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
-import { Draws } from "../runtime/context/draws.ts";
+import { Draws } from "../runtime/context/journal/draws.ts";
+import { MadeStep } from "../runtime/context/journal/journal.ts";
+import { Place as OutcomePlace } from "../runtime/context/journal/outcome-order.ts";
 import { TurnPromise } from "../runtime/context/turn-promise.ts";
 import { BatchRun } from "../runtime/outbox/batch-run.ts";
 import { Answered, Confirmations } from "../runtime/outbox/confirmations.ts";
@@ -92,8 +94,10 @@ const transient = [
   TurnCalls,
   OpenWork,
   OpenChange,
-  Draws,
   TurnPromise,
+  Draws,
+  MadeStep,
+  OutcomePlace,
   Slot,
   ForwardedCall,
   NodeCall,

@@ -535,7 +535,14 @@ export class Entity implements EntityParts {
   /** A read-only view of the entity's call records, which only commits add to. */
   get dedupe(): Pick<
     DedupeTable,
-    "bytes" | "countBelow" | "isOver" | "knows" | "lookup" | "pathsBelow" | "records"
+    | "bytes"
+    | "countBelow"
+    | "isOver"
+    | "knows"
+    | "lookup"
+    | "numberBelow"
+    | "pathsBelow"
+    | "records"
   > {
     return this.dedupeIfAny ?? noDedupe;
   }

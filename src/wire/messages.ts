@@ -310,7 +310,13 @@ export interface ReplyMessage {
   readonly value: Uint8Array;
 }
 
-export const replyFlags = { degraded: 1, fromDedupe: 2, seen: 4, synced: 8 } as const;
+export const replyFlags = {
+  degraded: 1,
+  fromDedupe: 2,
+  seen: 4,
+  synced: 8,
+  unchanged: 16,
+} as const;
 
 /**
  * An error code, or one of two codes that the calling library handles itself. Both mean that the
@@ -325,6 +331,8 @@ export interface FailureMessage {
   readonly code: FailureCode;
   readonly message: string;
   readonly indeterminate: boolean;
+  /** Whether a nested call has failed after it changed other keys. It is sent from version 15 on. */
+  readonly hadEffects?: boolean;
   readonly retryAfterMs: number;
   readonly node: NodeId;
   /**

@@ -343,7 +343,7 @@ const fields: Fields = {
       call: text,
       data: bytes,
     },
-    { reason: text },
+    { reason: text, hadEffects: fc.constant(true) },
   ),
   cancel: plain({ id: count }),
   inspect: plain({ id: count, round: count }),

@@ -13,6 +13,7 @@ import type { Draft } from "../../state/draft.ts";
 import type { SendId } from "../../state/envelope/send.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
+import { resend } from "./resend.ts";
 
 /** The operation that moves a refused send back into the outbox, in one commit. */
 export const redeliverOperation = "(redeliver)";
@@ -22,8 +23,8 @@ export const discardOperation = "(discard)";
 export const discardPendingOperation = "(discard-pending)";
 
 /** Moves a refused send back into the outbox. */
-export function redeliver(draft: Draft, turn: Turn, id: unknown): void {
-  draft.resendFailed(failedSend(draft, turn, id));
+export function redeliver(draft: Draft, turn: Turn, id: unknown, services: TurnServices): void {
+  resend(draft, draft.outbox.getFailed(failedSend(draft, turn, id))!, services);
 }
 
 /** Deletes a refused or pending send. An attempt that is under way may still take effect. */
@@ -50,14 +51,15 @@ export function discardPending({ registry, values }: TurnServices): TurnOperatio
 
 /** Creates an operation that applies `change` to the send whose id is its input. */
 export function failedSendOperation(
-  { registry, values }: TurnServices,
-  change: (draft: Draft, turn: Turn, id: unknown) => void,
+  services: TurnServices,
+  change: (draft: Draft, turn: Turn, id: unknown, services: TurnServices) => void,
 ): TurnOperation {
+  const { registry, values } = services;
   return draftOperation(registry, (draft, turn) => {
     // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
     try {
-      change(draft, turn, values.decode(turn.request.input));
+      change(draft, turn, values.decode(turn.request.input), services);
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }

@@ -12,6 +12,7 @@ import {
   redeliver,
   redeliverOperation,
 } from "./failed-send-operations.ts";
+import { announce, announceOperation } from "./resend.ts";
 import { resolveBatch, resolveBatchOperation } from "./resolve-batch.ts";
 
 declare module "../../runtime/hooks.ts" {
@@ -28,6 +29,7 @@ export const failedSendsFeature = (runtime: Runtime) => {
     index,
     operations: {
       [resolveBatchOperation]: intervention(resolveBatch(runtime)),
+      [announceOperation]: announce(runtime),
       [redeliverOperation]: failedSendOperation(runtime, redeliver),
       [discardOperation]: intervention(failedSendOperation(runtime, discard)),
       [discardPendingOperation]: intervention(discardPending(runtime)),

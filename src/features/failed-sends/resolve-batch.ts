@@ -4,6 +4,7 @@ import type { Value } from "../../model/value.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import { announceOperation, resend, sendsOfRetry } from "./resend.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { FailedSend } from "../../state/envelope/failed-sends.ts";
@@ -35,14 +36,15 @@ const filledBytesMax = (outboxBytesMax * 3) / 4;
 /** The size of the redelivered calls in an outbox, well below a follower's window for events. */
 const redeliveredBytesMax = 256 * 1024;
 
-export function resolveBatch({ registry, values }: TurnServices): TurnOperation {
+export function resolveBatch(services: TurnServices): TurnOperation {
+  const { registry, values } = services;
   return draftOperation(registry, (draft, { request }) =>
     // Only nodes send this operation, so its input is trusted.
-    resolveOldest(draft, values.decode(request.input) as Value & BatchRequest),
+    resolveOldest(draft, values.decode(request.input) as Value & BatchRequest, services),
   );
 }
 
-function resolveOldest(draft: Draft, request: BatchRequest): BatchResult {
+function resolveOldest(draft: Draft, request: BatchRequest, services: TurnServices): BatchResult {
   const { name, outbox, hybridTime } = draft.entity;
   const { filter } = request;
   const until = request.until ?? hybridTime;
@@ -54,27 +56,27 @@ function resolveOldest(draft: Draft, request: BatchRequest): BatchResult {
   if (isDiscard && !filter) acknowledgeLosses(draft);
   for (const send of eachFailed(outbox, bySendingOrder)) {
     if (!isWanted(send)) continue;
-    const fits = isDiscard ? ids.length < batchMax : admit(send);
+    const fits = isDiscard ? ids.length < batchMax : admit(sendsOfRetry(draft, send, services));
     if (!fits) return { ids, until, hasMore: true };
     if (isDiscard) draft.discardFailed(send);
-    else draft.resendFailed(send);
+    else resend(draft, send, services);
     ids.push(sendIdText(send));
   }
   return { ids, until, hasMore: false };
 }
 
 /** Returns a function that counts one more redelivery, and says whether it leaves room for live calls. */
-function admission(draft: Draft): (send: SendRequest) => boolean {
+function admission(draft: Draft): (sends: readonly SendRequest[]) => boolean {
   const { outbox } = draft;
   const loads = outbox.loadsBy(originOf);
   const earlier = loads.get("redelivery") ?? { count: 0, bytes: 0 };
   let count = earlier.count + (loads.get("handler")?.count ?? 0);
   let bytesLeft = Math.min(redeliveredBytesMax - earlier.bytes, filledBytesMax - outbox.bytes);
-  return (send) => {
+  return (sends) => {
     // The last call may exceed the bytes that are left, or a large one would never be sent.
-    const fits = count < batchMax && bytesLeft > 0 && draft.canSend(send);
-    count += 1;
-    bytesLeft -= sendBytes(send);
+    const fits = count + sends.length <= batchMax && bytesLeft > 0 && draft.canSend(...sends);
+    count += sends.length;
+    for (const send of sends) bytesLeft -= sendBytes(send);
     return fits;
   };
 }
@@ -85,6 +87,6 @@ function acknowledgeLosses(draft: Draft): void {
 }
 
 function originOf({ operation, wasParked }: SendRequest): string {
-  if (wasParked) return "redelivery";
+  if (wasParked || operation === announceOperation) return "redelivery";
   return isInternalName(operation) ? "runtime" : "handler";
 }

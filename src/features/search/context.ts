@@ -34,7 +34,7 @@ export interface SearchingStep {
 
 export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, ContextMember> {
   const promised = (turn: Turn, verb: Verb, run: () => unknown): Promise<unknown> =>
-    promiseOfRead({ turn, platform: runtime.platform, what: `ctx.${verb}` }, run, (error) =>
+    promiseOfRead({ turn, services: runtime, what: `ctx.${verb}` }, run, (error) =>
       failureIn(turn, error),
     );
   const callOf =

@@ -9,6 +9,7 @@ import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { checkEnd, withState, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
+import { drawId } from "../../runtime/context/drawing.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
@@ -137,7 +138,10 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
     throw turn.letPass(error);
   }
   const token = runtime.platform.ids.unique();
-  const { id = token, onEnd = "" } = options;
+  const isTaken = (id: string): boolean =>
+    underWay(draft, id).length > 0 ||
+    new FailedTasks(draft.failedTaskRecords).withId(id) !== undefined;
+  const { id = drawId(turn, runtime, `task ${name}`, isTaken), onEnd = "" } = options;
   const input = encoded(request.input, `the input of the task ${name}`);
   if (options.id !== undefined && underWay(draft, id).length > 0) return id;
   const tokens = draft.taskRecords.tokens();

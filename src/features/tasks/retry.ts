@@ -2,6 +2,12 @@
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { intervention } from "../../runtime/calls/interventions.ts";
+import {
+  aliasRecord,
+  nameOfTrigger,
+  workUnder,
+  type WorkName,
+} from "../../runtime/context/work.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -100,8 +106,18 @@ export function retire(
     new FailedTasks(draft.failedTaskRecords).add(failed, isSuperseded, clusterNow());
   }
   if (reason === undefined) endFailedCalls(background, draft, task);
-  if (!isHandled) background.end(draft.entity.name, { identity: identityOfEnd(task) });
+  // An `onEnd` that has failed runs again if its task is retried.
+  if (ofOnEnd === undefined && background.hasRecords)
+    background.end(draft.entity.name, workOfEnd(draft, task));
   task.remove();
+}
+
+function nameOfEnd({ entity }: Draft, task: StoredTask): WorkName {
+  return nameOfTrigger(entity.name, { identity: identityOfEnd(task) });
+}
+
+function workOfEnd(draft: Draft, task: StoredTask): WorkName {
+  return workUnder(nameOfEnd(draft, task), draft.entity);
 }
 
 /** The handler of a failed `task.call` runs again if its task is retried, so its asks end only with the task. */
@@ -113,7 +129,10 @@ function endFailedCalls(
   if (!background.hasRecords) return;
   for (const [name, step] of task.list("step")) {
     if (isOutcome(step) && step.state === "failed")
-      background.end(entity.name, { identity: identityOfCall(task.token, name) });
+      background.end(
+        entity.name,
+        nameOfTrigger(entity.name, { identity: identityOfCall(task.token, name) }),
+      );
   }
 }
 
@@ -204,7 +223,9 @@ export function retry(
   } else {
     // The task still has its end, so the driver runs only `onEnd`.
     task.set("obstacle", undefined);
+    const work = workOfEnd(draft, task);
     task.set("start", { ...task.start, retryCount: failed.retryCount + 1 });
+    draft.recordNote(aliasRecord(nameOfEnd(draft, task), work, now));
   }
   return "done";
 }

@@ -14,6 +14,7 @@ import { LatticeError } from "../../model/error.ts";
 import { unconnectedSuffix } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
+import { drawId } from "../../runtime/context/drawing.ts";
 import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
@@ -67,8 +68,9 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
   const { handler, when } = request;
   checkHandler(turn, handler);
   const { store, platform, values } = services;
+  const isTaken = (id: string): boolean => turn.draft!.timers.has(id);
   const due = dueOf(when, hybridTimeToMs(store.hybridTime(platform.clock.now())));
-  const { id = platform.ids.unique() } = when;
+  const { id = drawId(turn, services, `timer ${handler}`, isTaken) } = when;
   checkTimerId(id);
   return set(turn, { id, operation: handler, input: inputOf(request.input, values), ...due });
 }

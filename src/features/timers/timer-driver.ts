@@ -19,7 +19,10 @@ import { Entity } from "../../state/entity.ts";
 import { noTimers, type EntityTimer } from "../../state/envelope/timers.ts";
 import { HeldTimers } from "./held-timers.ts";
 import { Leases } from "./leases.ts";
-import { callOfTimer } from "./timer-turn.ts";
+import { aliasRecord, type Work } from "../../runtime/context/work.ts";
+import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
+import type { SendId } from "../../state/envelope/send.ts";
+import { callOfTimer, workOfTimer } from "./timer-turn.ts";
 
 /**
  * How long a due timer waits for a handler that this node lacks. The handler may yet be deployed,
@@ -194,12 +197,19 @@ export class TimerDriver {
   }
 
   #drop(task: TimerTask, address: EntityAddress, settle: (outcome: TurnOutcome) => void): void {
-    const { turns, background } = this.#runtime;
+    const { turns, background, values, clusterNow } = this.#runtime;
+    let ended: Work | undefined;
     turns.runInternal(
       address,
-      (draft) => this.#giveUp(draft, task, address),
+      (draft) => {
+        const work = workOfTimer(task.timer, draft.entity, values);
+        const parked = this.#giveUp(draft, task, address);
+        if (parked === undefined || !work.isKept) return void (ended = work);
+        const send = { caller: outboxCaller(address.name, parked.writer), number: parked.number };
+        draft.recordNote(aliasRecord(send, work, clusterNow()));
+      },
       (outcome) => {
-        if (outcome.type === "ok") background.end(address.name, callOfTimer(task.timer).trigger);
+        if (outcome.type === "ok" && ended !== undefined) background.end(address.name, ended);
         settle(outcome);
       },
     );
@@ -209,27 +219,28 @@ export class TimerDriver {
    * Removes a failed timer. If it failed by accident, its call is parked for an operator, as a send
    * to its own key. Nothing else may run it again: the handler may have had effects elsewhere. Only
    * the call of a missing handler is really sent, and waits for its code like any send.
+   * @returns the id of the parked call
    * @throws LatticeError `overloaded` if the outbox has no room for that; the timer then stays
    */
   #giveUp(
     draft: Draft,
     { timer, accident }: TimerTask,
     { functionName, key }: EntityAddress,
-  ): void {
+  ): SendId | undefined {
     const { clusterNow, registry } = this.#runtime;
-    if (!draft.take(timer, clusterNow())) return;
-    if (accident === undefined) return;
+    if (!draft.take(timer, clusterNow()) || accident === undefined) return undefined;
     for (const rule of this.#rules) {
       const kept = rule.keptCall?.(timer, draft.entity);
       if (kept !== undefined) return parkCall(draft, { functionName, key, ...kept }, accident);
     }
-    if (timer.every !== undefined || isInternalName(timer.operation)) return;
+    if (timer.every !== undefined || isInternalName(timer.operation)) return undefined;
     const { operation, input, principal } = timer;
     const call = { functionName, key, operation, input, principal };
     const neverRan =
       accident.code === "not_found" && !registry.hasOperation(functionName, operation);
-    if (neverRan) draft.send(call);
-    else parkCall(draft, call, accident);
+    if (!neverRan) return parkCall(draft, call, accident);
+    draft.send(call);
+    return undefined;
   }
 
   #isMissing({ timer, isRefused }: TimerTask, { functionName }: EntityAddress): boolean {

@@ -4,7 +4,13 @@ import type { Caller } from "../../definition/contexts.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { OwnCall, Trigger } from "../../runtime/turns/turn-request.ts";
-import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
+import { nameOfTrigger, workUnder, type Work } from "../../runtime/context/work.ts";
+import type { Entity } from "../../state/entity.ts";
+import {
+  clusterMs,
+  type TurnServices,
+  type ValueCodec,
+} from "../../runtime/turns/turn-services.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { firstSetterOf, type Setter } from "./restored-timers.ts";
@@ -20,6 +26,10 @@ class TimerTrigger implements Trigger {
 
   get caller(): Caller {
     return { type: "timer", id: this.timer.id, at: this.timer.at };
+  }
+
+  get isKeptIfFailed(): boolean {
+    return this.timer.every === undefined;
   }
 
   /**
@@ -63,4 +73,11 @@ export function takeTimer(turn: Turn, services: TurnServices): void {
   if (timer.at <= now && turn.draft!.take(timer, now)) return;
   const why = "its timer has already fired, was cancelled or replaced, or is not due yet";
   throw turnError(turn, "aborted", `${why}; ${nothing}`);
+}
+
+/** Returns the name of the work of a timer's firing. */
+export function workOfTimer(timer: EntityTimer, entity: Entity, values: ValueCodec): Work {
+  const trigger = new TimerTrigger(timer);
+  trigger.setter = firstSetterOf(timer, entity, values);
+  return workUnder(nameOfTrigger(entity.name, trigger), entity);
 }

@@ -330,6 +330,10 @@ export class Attempt implements RootPart, CallingPart {
     return stricterAcks(acks, branch.acks);
   }
 
+  get changesOthers(): boolean {
+    return this.#written.length > 0 || this.#calledKeys.some(({ isWritten }) => isWritten);
+  }
+
   /** The called keys that commit with the root, and so have no intent. */
   get #calledKeys(): readonly LockedKey[] {
     return (this.#together ?? this.#home)?.keys ?? [];

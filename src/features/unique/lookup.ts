@@ -12,7 +12,7 @@ import { claimIdOf, claimKeyOf } from "./claims.ts";
 import { request, type Asking } from "./requests.ts";
 
 export function lookUpFor(turn: Turn, runtime: Runtime, id: string): Promise<string | undefined> {
-  const origin = { turn, platform: runtime.platform, what: "ctx.holderOf" };
+  const origin = { turn, services: runtime, what: "ctx.holderOf" };
   const read = (): Promise<string | undefined> => {
     const asking = askingFor(turn, runtime);
     if (!turn.request.metadata.inSession) return lookUp(asking, id);

@@ -4,6 +4,7 @@ import type { CallName, CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
+import type { RecordUse } from "../turns/ports.ts";
 
 /**
  * The issuer of the sequence numbers by which calls are deduplicated. All its calls with a number
@@ -66,6 +67,7 @@ export interface NodeCallSuccess {
   readonly node: NodeId;
   /** The log positions that the call has seen, if it belongs to a session. */
   readonly seen: readonly SeenPosition[] | undefined;
+  readonly record?: RecordUse;
 }
 
 export type NodeCallEnd =
@@ -77,4 +79,5 @@ export type NodeCallEnd =
        * If a node refused the call as past its deadline, that node's cluster time in milliseconds.
        */
       readonly lateAt?: number | undefined;
+      readonly hadEffects?: boolean;
     };

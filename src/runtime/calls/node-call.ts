@@ -10,7 +10,7 @@ import type { LogPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
-import type { Finding, Probe, TurnOutcome } from "../turns/ports.ts";
+import type { Finding, Probe, RecordUse, TurnOutcome } from "../turns/ports.ts";
 import type { PlainValues, SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
@@ -133,6 +133,8 @@ export class NodeCall
   #givenUp: LatticeError | undefined;
   #lateAt: number | undefined;
   #lastFailure = "";
+  /** Whether an attempt has failed after it changed other keys. */
+  #hadEffects = false;
 
   constructor(
     owner: NodeCallOwner,
@@ -325,7 +327,17 @@ export class NodeCall
       hops: message.hops,
       node: message.node,
       seen: message.seen,
+      record: this.#recordUse(
+        (message.flags & replyFlags.unchanged) !== 0,
+        (message.flags & replyFlags.fromDedupe) !== 0,
+      ),
     });
+  }
+
+  #recordUse(isUnchanged: boolean, fromDedupe: boolean): RecordUse {
+    if (isUnchanged) return "none";
+    if (!fromDedupe) return "new";
+    return this.attempts?.mayHaveRun === true ? "unsure" : "old";
   }
 
   linkLost(node: NodeId): void {
@@ -356,9 +368,11 @@ export class NodeCall
           hops: 0,
           node: this.#owner.self,
           seen: this.metadata.inSession ? outcome.seen : undefined,
+          record: this.#recordUse(outcome.isUnchanged === true, outcome.fromDedupe),
         });
         return;
       case "failed":
+        this.#hadEffects ||= outcome.hadEffects === true;
         this.#endedWith(outcome.error);
         return;
       case "degraded_offered":
@@ -389,6 +403,7 @@ export class NodeCall
       this.#late(timeToldBy(failure));
       return;
     }
+    this.#hadEffects ||= failure.hadEffects === true;
     this.#endedWith(errorOf(failure, failure.code, this.address));
   }
 
@@ -417,6 +432,7 @@ export class NodeCall
           type: "failed",
           error: this.#finalError(end, error),
           lateAt: end.code === "late" ? this.#lateAt : undefined,
+          hadEffects: this.#hadEffects,
         });
         return;
       case "elsewhere":

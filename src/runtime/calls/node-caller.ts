@@ -197,7 +197,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       metadata: isNamed ? metadata : { ...metadata, ...this.#nextName(timeoutMs, true) },
       timeoutMs,
       numbers: isNamed ? request : this.engine,
-      isRetry: false,
+      isRetry: request.isRetry === true,
       session: noteSeen === undefined ? undefined : { seenOf: unseen, note: noteSeen },
       take: plainCopy,
     });

@@ -131,6 +131,7 @@ export class ServedCall implements TurnRequest {
             (outcome.degraded ? replyFlags.degraded : 0) |
             (outcome.synced ? replyFlags.synced : 0) |
             (outcome.fromDedupe ? replyFlags.fromDedupe : 0) |
+            (outcome.isUnchanged === true ? replyFlags.unchanged : 0) |
             (outcome.seen.length > 0 ? replyFlags.seen : 0),
           copies: outcome.copies,
           hops: this.#call.hop,
@@ -139,9 +140,11 @@ export class ServedCall implements TurnRequest {
           value: outcome.value,
         });
         return;
-      case "failed":
-        this.#origin.answer(failureOf(this.#call.id, outcome.error, this.#self));
+      case "failed": {
+        const failure = failureOf(this.#call.id, outcome.error, this.#self);
+        this.#origin.answer(outcome.hadEffects ? { ...failure, hadEffects: true } : failure);
         return;
+      }
       case "degraded_offered":
         this.#origin.answer(
           notRun({

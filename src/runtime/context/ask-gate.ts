@@ -1,28 +1,34 @@
 /**
- * Holds back a turn's call of another handler, whose effect cannot be undone, until a majority of the
- * turn's owners has confirmed what the call rests on:
+ * Holds back a turn's call of another handler, whose effect cannot be undone, until the turn's owners
+ * have confirmed what the call rests on:
  *
- * - the values that the handler has drawn (`drawing.ts`), so that another run makes the same call;
+ * - what the handler has observed (`journal/`), so that another run makes the same call;
+ * - the name of its work (`work.ts`), so that another run gives the call the same name;
  * - that this node is still the primary, if that is in doubt and the turn must not run on an old state.
  *
- * Most calls need neither, and leave at once. Later calls of the turn stay behind one that is held.
+ * Most calls need none of these, and leave at once. Later calls of the turn stay behind one that is held.
  */
 import { majority, type Acks } from "../../model/acks.ts";
 import { isLastingName, whenSplitFor } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { Draft } from "../../state/draft.ts";
+import type { EndedCall } from "../../state/envelope/call-record.ts";
 import type { OpenEntity } from "../turns/entity-address.ts";
 import type { Confirmed } from "../turns/ports.ts";
 import { leadershipEnded, termUnconfirmed } from "../turns/turn-failures.ts";
-import type { TurnServices } from "../turns/turn-services.ts";
+import { clusterMs, type TurnServices } from "../turns/turn-services.ts";
 import type { HeldAsk, Turn } from "../turns/turn.ts";
-import { takeDrawRecords } from "./drawing.ts";
+import { markRenewalOf } from "./work.ts";
 
-/** Whether a turn's call of a handler must first wait for a majority. */
-export function needsMajority(turn: Turn, { store }: TurnServices): boolean {
+/** Whether a turn's call of a handler must first wait for the turn's owners. */
+export function needsOwners(turn: Turn, services: TurnServices): boolean {
   if (turn.isStateless || turn.draft!.isFork) return false;
-  if (turn.draws?.hasNews === true) return true;
-  if (store.leadsSurely === undefined || turn.heldAsks !== undefined) return false;
+  if (turn.journal?.hasNews === true || turn.work?.mark !== undefined) return true;
+  return turn.heldAsks === undefined && isInDoubt(turn, services);
+}
+
+function isInDoubt(turn: Turn, { store }: TurnServices): boolean {
+  if (store.leadsSurely === undefined) return false;
   const { trigger, metadata, address } = turn.request;
   const { whenSplit } = turn.operation.function.settings;
   if (trigger === undefined && whenSplitFor(metadata, whenSplit) !== "refuse") return false;
@@ -35,11 +41,11 @@ export function holdInOrder(turn: Turn, release: HeldAsk["release"]): void {
 }
 
 /**
- * Releases a call once a majority has confirmed it, possibly before this returns. If none does, the
+ * Releases a call once the owners have confirmed it, possibly before this returns. If they do not, the
  * turn is aborted.
  * @param isDurable whether the called function keeps its changes on disk
  */
-export function holdForMajority(
+export function holdForOwners(
   turn: Turn,
   services: TurnServices,
   isDurable: boolean,
@@ -68,20 +74,39 @@ function confirm(turn: Turn, services: TurnServices, isDurable: boolean, waiter:
   const { address } = turn.request;
   reopen(turn, services);
   const most = majority(settings.replicas);
-  if (turn.draws?.hasNews !== true) return store.confirmTerm(address, most, waiter);
+  const isUnsure = isInDoubt(turn, services);
+  const hasMark = turn.work?.mark !== undefined;
+  const notes = takeNotes(turn, services);
+  const own = typeof turn.acks === "number" && !isUnsure ? Math.min(turn.acks, most) : most;
   const needsDisks = (isDurable || turn.acks === "durable") && store.writesDisks(address);
-  storeDraws(turn, services, needsDisks ? "durable" : most, waiter);
+  const acks = needsDisks ? "durable" : own;
+  if (notes.length > 0) storeNotes(turn, services, notes, { acks, waiter });
+  else if (hasMark && !isUnsure) store.confirm(address, acks, waiter);
+  else store.confirmTerm(address, most, waiter);
 }
 
-/** Commits the notes of a turn's draws, beside the draft of the turn, which stays open. */
-function storeDraws(turn: Turn, services: TurnServices, acks: Acks, waiter: Confirmed): void {
+function takeNotes({ journal, work }: Turn, services: TurnServices): EndedCall[] {
+  const notes = journal?.hasNews === true ? journal.takeNews() : [];
+  if (work?.mark === undefined) return notes;
+  const renewal = markRenewalOf(work, clusterMs(services));
+  work.mark = undefined;
+  return renewal === undefined ? notes : [...notes, renewal];
+}
+
+/** Commits notes beside the draft of the turn, which stays open. */
+function storeNotes(
+  turn: Turn,
+  services: TurnServices,
+  notes: readonly EndedCall[],
+  { acks, waiter }: { readonly acks: Acks; readonly waiter: Confirmed },
+): void {
   const { store, settings } = services;
   const { address } = turn.request;
   const own = turn.draft!;
   const { entity, writer, hybridTime } = own;
   const { shape } = turn.operation.function;
   const draft = new Draft({ entity, shape, writer, usedUp: own.sequence - 1, hybridTime });
-  for (const note of takeDrawRecords(turn, services)) {
+  for (const note of notes) {
     draft.recordNote(note);
     if (isLastingName(note.caller)) turn.addRecordingKey(turn.name);
   }

@@ -4,47 +4,54 @@
  */
 import type { CallName } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
-import { callDigest } from "../../state/envelope/outcome.ts";
-import { triggerCaller } from "../outbox/outbox-caller.ts";
-import { AskCounts } from "../turns/ask-counts.ts";
-import { digestText, pathOf } from "../turns/ask-path.ts";
-import type { Trigger } from "../turns/turn-request.ts";
-import { clusterMs, type TurnServices } from "../turns/turn-services.ts";
+import { noPosition, pathOf, type AskPath } from "../turns/ask-path.ts";
+import { clusterMs, isUpgraded, type TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
-import { idOf, pathInId, shortIdOf } from "./call-id.ts";
+import { pathInId, shortIdOf } from "./call-id.ts";
+import { hasEarlierIds } from "./earlier-ids.ts";
+import { ownNameOf, workOf } from "./work.ts";
 
 /** The name of a call, and the number below which all calls of its caller are over. */
 export type SettlingName = CallName & { readonly settled: number };
-
-/** How many hexadecimal digits tell the triggers of one key apart. */
-const seriesDigits = 16;
 
 /** Whether another run of a turn's call would have the same name. */
 export function hasName({ request }: Turn): boolean {
   return request.trigger !== undefined || request.metadata.caller !== "";
 }
 
-/** An ask of a handler that is not part of a transaction, which its key will record. */
-interface RecordedAsk {
-  readonly key: EntityName;
-  readonly operation: string;
-  readonly input: Uint8Array;
-}
-
-/** Returns the name of a turn's ask number `step`. The turn must have a name. */
-export function nameOfAsk(
+/**
+ * Returns the name of a call of a handler, which its key will record. The turn must have a name.
+ * @param number counts all asks of the turn
+ */
+export function nameOfCall(
   turn: Turn,
   services: TurnServices,
-  step: number,
-  recorded: RecordedAsk | undefined,
+  number: number,
+  call: Pick<AskPath, "digest" | "repeat" | "ordinal" | "rank">,
 ): SettlingName {
-  const { path, principal } = turn.request.metadata;
-  const own = turn.part === undefined ? (turn.askPath?.position ?? path) : pathInId(turn);
-  const position = below(own, String(step));
-  if (recorded === undefined) return nameWith(turn, services, position);
-  const counts = (turn.askCounts ??= new AskCounts(path === "" ? "" : shortIdOf(turn)));
-  const digest = digestText(callDigest(recorded.operation, recorded.input, principal));
-  return nameWith(turn, services, pathOf(counts.add(recorded.key, digest, position)));
+  const { digest, repeat, ordinal, rank } = call;
+  const position = hasEarlierIds(turn, services) ? positionOf(turn, number) : noPosition;
+  // The callee must record every answer if this run's notes are not stored, or if 0.7.0 may run it again.
+  const runAt = turn.draft!.isFork || !isUpgraded(services) ? 0 : turn.draft!.hybridTime;
+  const path = { position, parent: parentOf(turn), digest, repeat, ordinal, rank, runAt };
+  return nameWith(turn, services, pathOf(path));
+}
+
+/** Returns the name of a call of a handler in a transaction, which serves only `ctx.callId`. */
+export function nameOfPart(
+  turn: Turn,
+  services: TurnServices,
+  number: number,
+  { key, digest }: { readonly key: EntityName; readonly digest: string },
+): SettlingName {
+  if (hasEarlierIds(turn, services)) return nameOfRead(turn, services, number);
+  const repeat = turn.countOccurrence(`${digest} ${key}`);
+  return nameWith(turn, services, `${parentOf(turn)}_${digest}_${repeat}`);
+}
+
+/** Returns the name of a query, which serves only logs and errors. */
+export function nameOfRead(turn: Turn, services: TurnServices, number: number): SettlingName {
+  return nameWith(turn, services, positionOf(turn, number));
 }
 
 /** Returns the name of a note about a turn's call, which is stored among its key's records. */
@@ -53,36 +60,28 @@ export function nameOfNote(turn: Turn, services: TurnServices, note: string): Se
   return nameWith(turn, services, turn.askPath ? note + identity : below(identity, note));
 }
 
+function parentOf(turn: Turn): string {
+  return turn.request.metadata.path === "" ? "" : (turn.shortId ??= shortIdOf(turn));
+}
+
+function positionOf(turn: Turn, number: number): string {
+  const { path } = turn.request.metadata;
+  const own = turn.part === undefined ? (turn.askPath?.position ?? path) : pathInId(turn);
+  return below(own, String(number));
+}
+
 function below(path: string, step: string): string {
   return path === "" ? step : `${path}.${step}`;
 }
 
 function nameWith(turn: Turn, services: TurnServices, path: string): SettlingName {
   const { metadata, trigger, settled } = turn.request;
-  if (trigger === undefined) {
-    const { caller, number, endsAt } = metadata;
-    return { caller, number, path, endsAt, settled };
-  }
-  const { caller, number } = nameOfTrigger(turn.name, trigger);
+  const isRecorded = turn.part === undefined && !turn.operation.isQuery;
+  const { caller, number } = isRecorded ? workOf(turn) : ownNameOf(turn);
+  // The sender of an operator's retry has settled the send that has failed.
+  if (trigger === undefined)
+    return { caller, number, path, endsAt: metadata.endsAt, settled: Math.min(settled, number) };
   const remainingMs = Math.max(0, turn.deadlineAt - services.platform.clock.now());
   const endsAt = Math.ceil(clusterMs(services) + remainingMs);
   return { caller, number, path, endsAt, settled: number };
-}
-
-const namesOfTriggers = new WeakMap<object, Pick<CallName, "caller" | "number">>();
-
-/** The turns of a series share a caller id, so the records of each replace those of the last. */
-export function nameOfTrigger(
-  entity: EntityName,
-  trigger: Pick<Trigger, "identity">,
-): Pick<CallName, "caller" | "number"> {
-  let name = namesOfTriggers.get(trigger);
-  if (name !== undefined) return name;
-  const { identity } = trigger;
-  const last = identity.at(-1);
-  const [series, number] = typeof last === "number" ? [identity.slice(0, -1), last] : [identity, 0];
-  // The number 0 would mean an idempotency key.
-  name = { caller: triggerCaller(entity, idOf(series).slice(0, seriesDigits)), number: number + 1 };
-  namesOfTriggers.set(trigger, name);
-  return name;
 }

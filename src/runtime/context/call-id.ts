@@ -6,6 +6,7 @@
  */
 import { sha256 } from "../../platform/node/sha256.ts";
 import { isTriggerCaller } from "../outbox/outbox-caller.ts";
+import { noPosition } from "../turns/ask-path.ts";
 import { recordsAt } from "../turns/call-records.ts";
 import type { Turn } from "../turns/turn.ts";
 
@@ -25,14 +26,15 @@ export function stableCallId(turn: Turn): string | undefined {
 }
 
 /**
- * Returns the path that the ids of a call, and of the calls in its transaction, are made from. An ask
- * has its position there, as in 0.6.0, unless another ask of this key had that in an earlier run. Below
- * a trigger, where 0.6.0 gave no ids, it always has its identity.
+ * Returns the path that the ids of a call, and of the calls in its transaction, are made from. That is its
+ * identity, unless it has a position (`earlier-ids.ts`) that no other ask of this key had in an earlier run.
+ * Below a trigger, it always was its identity.
  */
 export function pathInId(turn: Turn): string {
   const { askPath, draft, request } = turn;
   const { caller, number, path } = request.metadata;
   if (askPath === undefined) return path;
+  if (askPath.position === noPosition) return shortIdOf(turn);
   if (number !== 0 && isTriggerCaller(caller)) return shortIdOf(turn);
   const records = draft === undefined ? [] : recordsAt(turn, draft.entity, askPath.position);
   const isTaken = records.some((record) => !record.startsWith(turn.identity));

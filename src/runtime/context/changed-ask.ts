@@ -3,7 +3,7 @@
  *
  * If this run makes that other ask too, only the order has changed, and the ask runs. That is awaited
  * while the handler's other asks go on. Otherwise both would take effect, so the ask fails. Below a
- * trigger it runs and is reported instead: no caller could be told, and the work would stop for good.
+ * trigger, or in an operator's retry, it runs and is reported instead: no caller could be told, and the work would stop for good.
  */
 import type { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
@@ -24,18 +24,23 @@ export async function runsAsNew(
   { functionName, key, operation, metadata }: AskRequest,
   error: LatticeError,
 ): Promise<boolean> {
-  const counts = turn.askCounts!;
+  const journal = turn.journal!;
   const name = entityName(functionName, key);
-  const isReordered = (): boolean => counts.hasMade(name, earlierAskOf(error)!);
-  counts.changedCount += 1;
+  const { digest, repeat } = earlierAskOf(error)!;
+  const isReordered = (): boolean =>
+    journal.made.some(
+      ({ step }) => step.repeat === repeat && step.digest === digest && step.key === name,
+    );
+  journal.changedCount += 1;
   while (!isReordered()) {
     await new Promise<void>((resolve) => platform.timers.after(pollMs, resolve));
-    if (turn.isRevoked || turn.readCount <= counts.changedCount) break;
+    if (turn.isRevoked || turn.readCount <= journal.changedCount) break;
   }
-  counts.changedCount -= 1;
+  journal.changedCount -= 1;
   if (turn.wasAborted) return false;
   if (isReordered()) return true;
-  if (metadata.number === 0 || !isTriggerCaller(metadata.caller)) return false;
+  const isRetryOfSend = turn.work?.isKept === true;
+  if (!isRetryOfSend && (metadata.number === 0 || !isTriggerCaller(metadata.caller))) return false;
   background?.changed(turnLogger(turn, platform.logger), `${name} ${operation}`);
   return true;
 }

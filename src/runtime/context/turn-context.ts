@@ -170,7 +170,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get sleep(): (ms: number) => Promise<void> {
-    return (ms) => sleep(ofHandler(active(this.#turn), "sleep"), this.#services.platform, ms);
+    return (ms) => sleep(ofHandler(active(this.#turn), "sleep"), this.#services, ms);
   }
 
   get afterCommit(): (run: () => void | Promise<void>) => void {

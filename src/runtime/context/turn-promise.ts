@@ -9,6 +9,7 @@ import type { Turn } from "../turns/turn.ts";
 import { logThrown } from "../turns/turn-failures.ts";
 import { turnLogger } from "../turns/turn-log.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import { journalOf } from "./journal/journal.ts";
 
 interface Origin {
   readonly turn: Turn;
@@ -21,7 +22,7 @@ interface Origin {
  * Rejects a `TurnPromise`. `isHarmless` suppresses the log entry, when the work succeeded and only
  * its result came too late.
  */
-type Reject = (error: unknown, options?: { readonly isHarmless: boolean }) => void;
+export type Reject = (error: unknown, options?: { readonly isHarmless: boolean }) => void;
 
 // eslint-disable-next-line latticework/no-restricted-syntax -- `await` calls `then` only on a subclass
 export class TurnPromise<T> extends Promise<T> {
@@ -109,24 +110,33 @@ function resumedBy<V, R>(
  * @param failure prepares the read's error for the handler
  */
 export function promiseOfRead<T>(
-  origin: Origin,
+  { turn, services, what }: Omit<Origin, "platform"> & { readonly services: TurnServices },
   read: () => T | PromiseLike<T>,
   failure: (error: LatticeError) => LatticeError,
 ): Promise<T> {
-  const { turn } = origin;
-  return new TurnPromise(origin, (resolve, reject) => {
+  return new TurnPromise({ turn, platform: services.platform, what }, (resolve, reject) => {
     const result = Promise.resolve(read());
+    const journal = journalOf(turn, services);
+    const step = journal?.begin({ kind: "read", key: "", operation: what, digest: "" });
     turn.countRead(1);
+    const fail = (error: unknown): void => {
+      turn.countRead(-1);
+      turn.noteFailedRead(error);
+      reject(failure(error as LatticeError));
+    };
     result.then(
-      (value) =>
-        turn.resume(() => {
+      (value) => {
+        const deliver = (): void => {
           turn.countRead(-1);
           resolve(value);
-        }),
+        };
+        if (step === undefined) turn.resume(deliver);
+        else journal!.arrived(step, deliver);
+      },
       (error: unknown) => {
-        turn.countRead(-1);
-        turn.noteFailedRead(error);
-        reject(failure(error as LatticeError));
+        if (step === undefined) return fail(error);
+        step.hasFailed = true;
+        journal!.arrived(step, () => fail(error));
       },
     );
   });

@@ -9,14 +9,13 @@
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { Logger } from "../../platform/platform.ts";
-import { nameOfTrigger } from "../context/ask-names.ts";
+import type { WorkName } from "../context/work.ts";
 import { LogThrottle } from "../diagnostics/log-throttle.ts";
 import type { Hooks } from "../hooks.ts";
 import type { Registry } from "../registry/registry.ts";
 import { lastingName, rootOf } from "../turns/call-records.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
 import { idempotencyKeyMs } from "../turns/retention.ts";
-import type { Trigger } from "../turns/turn-request.ts";
 import type { Background } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
 import type { EndedCalls } from "./end-operation.ts";
@@ -91,10 +90,9 @@ export class BackgroundAsks implements Background {
     logger.warn(`${what}: ${advice}`, { called });
   }
 
-  /** Reports that a trigger of a key will not run again. */
-  end(key: EntityName, trigger: Pick<Trigger, "identity">): void {
+  /** Reports that the work of a key's trigger will not run again. */
+  end(key: EntityName, { caller, number }: WorkName): void {
     if (!this.hasRecords) return;
-    const { caller, number } = nameOfTrigger(key, trigger);
     const { registry, clusterNow } = this.#options;
     const deadlineMs =
       registry.deadlineMsOf(splitEntityName(key).functionName) ?? limits.deadlineMsMax;
@@ -116,24 +114,19 @@ export class BackgroundAsks implements Background {
   }
 
   #settled(turn: Turn, outcome: TurnOutcome): void {
-    const { recordingKeys, name } = turn;
+    const { recordingKeys, name, work } = turn;
     const { trigger, metadata } = turn.request;
+    if (work === undefined) return;
+    const { caller, number } = work;
     if (recordingKeys !== undefined) {
-      this.#note(turn, recordingKeys);
+      const called = this.#calledBy(name, lastingName(caller, rootOf(turn)));
+      for (const target of recordingKeys) called.set(target, number);
       // The feature of a trigger that has failed decides whether it runs again.
-      if (trigger !== undefined && outcome.type === "ok") this.end(name, trigger);
+      if (trigger !== undefined && outcome.type === "ok") this.end(name, work);
     }
     if (!metadata.outbox || !endsAsks(turn, outcome)) return;
-    const { caller, number, endsAt } = metadata;
-    const until = endsAt + idempotencyKeyMs;
+    const until = metadata.endsAt + idempotencyKeyMs;
     this.told(name, { caller: lastingName(caller, name), below: number + 1, until });
-  }
-
-  #note(turn: Turn, targets: Iterable<EntityName>): void {
-    const { trigger, metadata } = turn.request;
-    const { caller, number } = trigger === undefined ? metadata : nameOfTrigger(turn.name, trigger);
-    const called = this.#calledBy(turn.name, lastingName(caller, rootOf(turn)));
-    for (const target of targets) called.set(target, number);
   }
 
   #calledBy(key: EntityName, name: string): Called {
@@ -160,9 +153,9 @@ export class BackgroundAsks implements Background {
 }
 
 /** Whether a send has its final outcome, and this run or the one whose record has answered it has made asks. */
-function endsAsks({ recordingKeys }: Turn, outcome: TurnOutcome): boolean {
+function endsAsks({ recordingKeys, work }: Turn, outcome: TurnOutcome): boolean {
   if (outcome.type === "ok") return recordingKeys !== undefined || outcome.fromDedupe;
-  return outcome.type === "failed" && isFinal(outcome.error);
+  return outcome.type === "failed" && isFinal(outcome.error) && !work!.isKept;
 }
 
 function idOf(key: EntityName, name: string): string {

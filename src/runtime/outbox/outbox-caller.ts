@@ -42,6 +42,12 @@ export function triggerCaller(entity: EntityName, series: string): string {
   return `${triggerMark}${series}:${entity}`;
 }
 
+/** Returns the caller id for the asks of the sends or triggers that come after the failed one `number`. */
+export function callerAfter(caller: string, number: number): string {
+  const colon = caller.indexOf(":");
+  return `${caller.slice(0, colon)}.${number.toString(36)}${caller.slice(colon)}`;
+}
+
 export function isTriggerCaller(caller: string): boolean {
   return caller.startsWith(triggerMark);
 }

@@ -8,7 +8,7 @@
 import type { LatticeError } from "../../model/error.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
-import type { SendRequest } from "../../state/envelope/send.ts";
+import type { SendId, SendRequest } from "../../state/envelope/send.ts";
 import { isDeliberate } from "../turns/deliberate-refusal.ts";
 
 interface Failure {
@@ -37,9 +37,10 @@ export function recordFailures(draft: Draft, failed: readonly Failure[]): void {
 }
 
 /** Parks a call that has failed outside the outbox, without delivering it. */
-export function parkCall(draft: Draft, call: SendRequest, error: LatticeError): void {
-  draft.parkUnsent(call, error);
+export function parkCall(draft: Draft, call: SendRequest, error: LatticeError): SendId {
+  const id = draft.parkUnsent(call, error);
   makeRoomFor(draft, [call]);
+  return id;
 }
 
 function makeRoomFor(draft: Draft, added: readonly SendRequest[], refusalCount = 0): void {

@@ -1,38 +1,52 @@
 /**
  * The path of an ask, by which its key recognizes it when the asking handler runs again.
  *
- * Its *position* counts the handler's asks: `2.1` is the first ask nested in the second. That is not
- * enough, because another run may make the same asks in another order: parallel work goes on as answers
- * arrive. So the path also says what is asked, and that is what a record is found by.
+ *     /parent/digest/repeat/ordinal/position/rank/runAt
  *
- *     /parent/digest/repeat/ordinal/position/rank
- *
- * The path of its record lacks the rank. The calls within a transaction use the position alone.
+ * The first three parts say what is asked, and a record is found by them. The path of that record ends
+ * with the position.
  */
 import type { CallMetadata } from "../../model/call-metadata.ts";
+import type { HybridTime } from "../../model/time.ts";
 
 export interface AskPath {
+  /**
+   * Counts the handler's asks: `2.1` is the first ask nested in the second. It is `noPosition` unless the
+   * call's id is made from it (`context/earlier-ids.ts`).
+   */
   readonly position: string;
   /** Identifies the asking call, unless that is the root call. */
   readonly parent: string;
   /** The `callDigest` of the ask, as text. */
   readonly digest: string;
-  /** Counts the run's asks of this key that have this digest, from 1. */
+  /** Tells apart the asks of this key that have this digest (`context/journal/step-names.ts`). */
   readonly repeat: number;
   /** Counts the run's asks of this key, from 1. */
   readonly ordinal: number;
   /**
-   * The ordinal without the asks that have failed. A key with this many records of the parent has one
+   * The ordinal without the asks that left no record. A key with this many records of the parent has one
    * that the run has not repeated. It is 0 if the ask is to run regardless of such records.
    */
   readonly rank: number;
+  /**
+   * When the asking run began. If it is 0, and left out of the path, that run keeps no journal of its
+   * answers, so the key must record each of them.
+   */
+  readonly runAt: HybridTime;
 }
 
 /** Begins every full path, of an ask or of its record. */
 export const askPrefix = "/";
 
-export function pathOf({ position, parent, digest, repeat, ordinal, rank }: AskPath): string {
-  return `/${parent}/${digest}/${repeat}/${ordinal}/${position}/${rank}`;
+export const noPosition = "-";
+
+export function pathOf(path: AskPath): string {
+  const start = `${recordPathOf(path)}/${path.rank}`;
+  return path.runAt === 0 ? start : `${start}/${numberText(path.runAt)}`;
+}
+
+export function recordPathOf({ position, parent, digest, repeat, ordinal }: AskPath): string {
+  return `/${parent}/${digest}/${repeat}/${ordinal}/${position}`;
 }
 
 export function hasFullPath({ path, chain }: CallMetadata): boolean {
@@ -41,7 +55,8 @@ export function hasFullPath({ path, chain }: CallMetadata): boolean {
 
 /** Reads a full path. That of a record gives the rank 0. */
 export function parseAskPath(path: string): AskPath {
-  const [, parent = "", digest = "", repeat, ordinal, position = "", rank = 0] = path.split("/");
+  const [, parent = "", digest = "", repeat, ordinal, position = "", rank = 0, runAt] =
+    path.split("/");
   return {
     position,
     parent,
@@ -49,12 +64,18 @@ export function parseAskPath(path: string): AskPath {
     repeat: Number(repeat),
     ordinal: Number(ordinal),
     rank: Number(rank),
+    runAt: runAt === undefined ? 0 : numberOf(runAt),
   };
 }
 
-/** Writes a digest in two halves, because turning a large number into text is slow. */
-export function digestText(digest: number): string {
-  return `${Math.floor(digest / 2 ** 27).toString(32)}_${(digest % 2 ** 27).toString(32)}`;
+/** Writes a digest or a time in two halves, because turning a large number into text is slow. */
+export function numberText(number: number): string {
+  return `${Math.floor(number / 2 ** 27).toString(32)}_${(number % 2 ** 27).toString(32)}`;
+}
+
+export function numberOf(text: string): number {
+  const [high = "", low = ""] = text.split("_");
+  return parseInt(high, 32) * 2 ** 27 + parseInt(low, 32);
 }
 
 /** Begins the paths of the records of all asks that one call has made. */
@@ -65,8 +86,4 @@ export function siblingPrefix({ parent }: AskPath): string {
 /** Is the same in every run that makes the ask, and begins the path of its record. */
 export function identityOf({ parent, digest, repeat }: AskPath): string {
   return `/${parent}/${digest}/${repeat}/`;
-}
-
-export function recordPathOf(fullPath: string): string {
-  return fullPath.slice(0, fullPath.lastIndexOf("/"));
 }

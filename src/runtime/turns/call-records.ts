@@ -8,8 +8,10 @@ import type { DedupeLookup } from "../../state/envelope/dedupe.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import {
   askPrefix,
-  hasFullPath,
   identityOf,
+  noPosition,
+  numberOf,
+  numberText,
   parseAskPath,
   recordPathOf,
   siblingPrefix,
@@ -27,6 +29,9 @@ import type { Turn } from "./turn.ts";
 
 /** Marks the path of the record that holds a call's `acks`. No nested call has such a path. */
 const acksMark = "!";
+/** These begin the path of a fence, and end it if the call had effects further down. */
+const fenceMark = "~";
+const effectsMark = "+";
 
 /** The record that a repeated call has found. */
 export interface FoundRecord extends Pick<EndedCall, "outcome" | "until"> {
@@ -34,8 +39,8 @@ export interface FoundRecord extends Pick<EndedCall, "outcome" | "until"> {
 }
 
 /** The name under which a turn's call is recorded when it runs. */
-function newName({ request: { metadata } }: Turn): CallName {
-  return hasFullPath(metadata) ? withPath(metadata, recordPathOf(metadata.path)) : metadata;
+function newName({ askPath, request: { metadata } }: Turn): CallName {
+  return askPath === undefined ? metadata : withPath(metadata, recordPathOf(askPath));
 }
 
 function withPath({ caller, number, endsAt }: CallName, path: string): CallName {
@@ -61,10 +66,11 @@ export function recordedName(turn: Turn, entity: Entity): CallName {
 
 function recordedPath(turn: Turn, entity: Entity, ask: AskPath): string | undefined {
   const { metadata } = turn.request;
-  const [own] = pathsBelow(turn, entity, identityOf(ask));
+  const own = pathsBelow(turn, entity, identityOf(ask))[0] ?? fencePath(turn, entity, ask);
   if (own !== undefined || ask.rank === 0) return own;
   // Version 0.6.0 has stored the record of an ask under its position alone.
-  if (findRecord(turn, entity, withPath(metadata, ask.position)).type === "hit")
+  const byPosition = withPath(metadata, ask.position);
+  if (ask.position !== noPosition && findRecord(turn, entity, byPosition).type === "hit")
     return ask.position;
   const prefix = siblingPrefix(ask);
   if (countBelow(turn, entity, prefix) < ask.rank) return undefined;
@@ -72,6 +78,41 @@ function recordedPath(turn: Turn, entity: Entity, ask: AskPath): string | undefi
     const other = parseAskPath(path);
     return other.ordinal === ask.ordinal && other.digest !== ask.digest;
   });
+}
+
+/** Whether the handler that has made a turn's call stores the answer itself, if that changes nothing. */
+export function isJournaled({ askPath }: Turn): boolean {
+  return askPath !== undefined && askPath.runAt > 0;
+}
+
+/**
+ * Returns a *fence*: the record of a journaled call that has committed nothing. It keeps the attempts that are
+ * still on their way from taking effect after this answer, but a later run of the asking handler passes it.
+ */
+export function fenceOf(turn: Turn, outcome: Outcome, hadEffects: boolean): EndedCall {
+  const { metadata } = turn.request;
+  const { runAt } = turn.askPath!;
+  const path = `${fenceMark}${turn.identity}${numberText(runAt)}${hadEffects ? effectsMark : ""}`;
+  const record = recordOf(turn, outcome, withPath(metadata, path));
+  return { ...record, caller: dedupeName(turn), until: metadata.endsAt };
+}
+
+/** Returns the path of a fence that the run of an ask, or a later one, has left. */
+function fencePath(turn: Turn, entity: Entity, ask: AskPath): string | undefined {
+  if (ask.runAt === 0) return undefined;
+  const prefix = fenceMark + identityOf(ask);
+  return pathsBelow(turn, entity, prefix).find(
+    (path) => numberOf(path.slice(prefix.length)) >= ask.runAt,
+  );
+}
+
+export function isFence({ path }: CallName): boolean {
+  return path.startsWith(fenceMark);
+}
+
+/** Whether a record is the fence of a call that has failed after effects on other keys. */
+export function tellsOfEffects(name: CallName): boolean {
+  return isFence(name) && name.path.endsWith(effectsMark);
 }
 
 /** Returns the paths of a key's records of asks with a full path that were made at a position. */
@@ -109,6 +150,19 @@ export function recordOf(turn: Turn, outcome: Outcome, call: CallName = newName(
   const digest = callDigest(operation, input, metadata.principal);
   const until = isLasting ? call.endsAt + untoldAskMs : comesUntil(call);
   return { caller, number, path, received, settled, until, digest, outcome };
+}
+
+/** Returns the record of a note about a turn's call. */
+export function noteRecordOf(
+  turn: Turn,
+  name: CallName & { readonly settled: number },
+  outcome: Outcome,
+): EndedCall {
+  const { number, path, settled } = name;
+  const isLasting = isBackgroundAsk(name);
+  const caller = isLasting ? lastingName(name.caller, rootOf(turn)) : dedupeName(turn, name);
+  const until = isLasting ? name.endsAt + untoldAskMs : comesUntil(name);
+  return { caller, number, path, received: settled, settled, until, digest: 0, outcome };
 }
 
 /** Looks up the record of a turn's call, or a note about it. */
@@ -159,6 +213,7 @@ export function renewalOf(
   known: FoundRecord,
 ): EndedCall | undefined {
   if (turn.request.metadata.chain.length === 0 || known.outcome.type !== "ok") return undefined;
+  if (isFence(known.name)) return undefined;
   const record = recordOf(turn, known.outcome, known.name);
   return record.until > known.until + renewalMs || !dedupe.knows(record.caller)
     ? record

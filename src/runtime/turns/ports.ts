@@ -73,6 +73,14 @@ export interface Store {
   leadsSurely?(address: EntityAddress, leadership: object, heardMs?: number): boolean;
   /** Whether there is enough memory to record another call for deduplication. */
   readonly remembersMore: boolean;
+  /** The share of that memory that is in use. */
+  readonly retryFill?: number;
+  /**
+   * Whether this node has taken the entity over, without a handover, so lately that a call of the former
+   * primary's handlers may still be run.
+   * @param deadlineMs how long those handlers may run
+   */
+  hasTakenOver?(address: EntityAddress, deadlineMs: number): boolean;
   /** Issues the timestamp for a commit. `now` is in milliseconds of the monotonic clock. */
   hybridTime(now: number): HybridTime;
   /**
@@ -166,8 +174,15 @@ export type AskEnd =
       readonly value: Uint8Array;
       readonly taken?: Value | undefined;
       readonly degraded?: boolean;
+      readonly record?: RecordUse;
     }
-  | { readonly type: "failed"; readonly error: LatticeError };
+  | { readonly type: "failed"; readonly error: LatticeError; readonly hadEffects?: boolean };
+
+/**
+ * What the answer to a call says about its record. There is `none` if the call has changed nothing. An `old`
+ * one was there before the call was made, and an `unsure` one may be from the call's own earlier attempt.
+ */
+export type RecordUse = "new" | "old" | "unsure" | "none";
 
 export interface AskRequest {
   readonly functionName: string;
@@ -184,6 +199,8 @@ export interface AskRequest {
    * The root caller has received the answers to all its calls with a sequence number below this.
    */
   readonly settled: number;
+  /** Whether an earlier run of the handler may have an attempt of the same call under way. */
+  readonly isRetry?: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   /** Receives the log positions that the call has seen. It is `undefined` outside a session. */
@@ -210,12 +227,15 @@ export type TurnOutcome =
       readonly synced: boolean;
       readonly degraded: boolean;
       readonly fromDedupe: boolean;
+      /** Whether a journaled call has committed nothing, here or further down. */
+      readonly isUnchanged?: boolean;
       /**
        * The log positions that the call and its nested calls have seen, for the caller's session.
        */
       readonly seen: readonly SeenPosition[];
     }
-  | { readonly type: "failed"; readonly error: LatticeError }
+  /** `hadEffects` says that a journaled call has failed after it changed other keys. */
+  | { readonly type: "failed"; readonly error: LatticeError; readonly hadEffects?: boolean }
   /**
    * The call did not run, because no majority of the owners is reachable. The caller may resend it
    * with permission to run without one (degraded service).

@@ -71,6 +71,8 @@ export interface RootPart extends Part, Contender {
   readonly isRoot: true;
   /** Writes the decision, and returns the acknowledgments that it needs. May throw instead. */
   decide(draft: Draft): Acks;
+  /** Whether the transaction changes any key that it has called. It is known once it has decided. */
+  readonly changesOthers: boolean;
   /** Is called instead of the commit. If it returns false, the turn then commits as usual. */
   commit(own: readonly StateCommit[], acks: Acks): boolean;
   /** Passes a confirmation on once all keys show the transaction. */

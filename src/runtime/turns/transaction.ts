@@ -86,17 +86,19 @@ export class Transactions {
     for (const standIn of turn.joined!) checkUnsaved(standIn, this.#services);
   }
 
-  /**
-   * Builds the commits of the other entities in a turn's transaction, and combines them with the
-   * turn's `own` commit.
-   */
-  finish(turn: Turn, own: StateCommit | undefined): Change | undefined {
+  /** Builds the commits of the other entities in a turn's transaction. */
+  finishOthers(turn: Turn): StateCommit[] {
     const others: StateCommit[] = [];
     for (const standIn of turn.joined!) {
       this.#hooks.of(standIn.operation.function).beforeCommit(standIn, noBytes);
       const commit = standIn.draft!.finish(this.#services.settings);
       if (commit !== undefined) others.push(commit);
     }
+    return others;
+  }
+
+  /** Combines those commits with the turn's `own`. */
+  combine(turn: Turn, own: StateCommit | undefined, others: StateCommit[]): Change | undefined {
     if (others.length === 0) return own;
     const all = own === undefined ? others : [own, ...others];
     const bytes = all.reduce((sum, { delta }) => sum + delta.length, 0);

@@ -42,7 +42,7 @@ export function failed(error: LatticeError): TurnOutcome {
 export function named(turn: Turn, outcome: TurnOutcome): TurnOutcome {
   if (outcome.type !== "failed") return outcome;
   const error = turn.mayHaveChangedOthers ? afterEffects(outcome.error) : outcome.error;
-  return failed(ofCall(error, turn.callId));
+  return { ...outcome, error: ofCall(error, turn.callId) };
 }
 
 export function turnError(
@@ -237,6 +237,10 @@ export function interruptionOf(turn: Turn): LatticeError | undefined {
   if (isTimeout) return turnError(turn, "deadline_exceeded", message);
   // The query has aborted the read itself, and would do so again.
   return code === "cancelled" ? undefined : turnError(turn, "unavailable", message);
+}
+
+export function runsAgain(turn: Turn): LatticeError {
+  return turnError(turn, "unavailable", "its handler has to begin again; try again");
 }
 
 export function cancelled(turn: Turn): LatticeError {

@@ -80,3 +80,8 @@ export const turnSettingsDefault: TurnSettings = {
 export function clusterMs({ store, platform }: Pick<TurnServices, "store" | "platform">): number {
   return hybridTimeToMs(store.timeAt(platform.clock.now()));
 }
+
+/** Whether no node of version 0.7.0 is a member of the cluster. */
+export function isUpgraded({ upgrade }: Pick<TurnServices, "upgrade">): boolean {
+  return upgrade?.endedAt !== Infinity;
+}

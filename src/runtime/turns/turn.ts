@@ -19,11 +19,12 @@ import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
-import type { AskCounts } from "./ask-counts.ts";
 import { hasFullPath, identityOf, parseAskPath, type AskPath } from "./ask-path.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
-import type { Draws } from "../context/draws.ts";
+import type { Journal } from "../context/journal/journal.ts";
+import type { Work } from "../context/work.ts";
+import type { Opening } from "../context/journal/step.ts";
 import type { Ask, Confirmed, CopyStanding, Confirmation, Finding, Probe } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { SubmittedTurn, TurnRequest } from "./turn-request.ts";
@@ -47,6 +48,8 @@ export interface ConfirmingAnswer {
   readonly error: LatticeError | undefined;
   /** Whether the answer came from the dedupe table. */
   readonly fromDedupe: boolean;
+  /** Whether a journaled call has had an effect, here or further down. It is true for any other success. */
+  readonly hasEffects: boolean;
   /** Whether the turn made a commit, which may survive even if it is never confirmed. */
   readonly hasCommit: boolean;
   /** Whether a query has read only what was on disk already, so that it waits for no disk. */
@@ -63,6 +66,7 @@ export interface TurnWatcher {
   beganAsking(turn: Turn): void;
   follow(turn: Turn, probe: Probe): Promise<Finding>;
   abort(turn: Turn, error: LatticeError): void;
+  runAgain(turn: Turn, opening: Opening): void;
   resume(turn: Turn, goOn: () => void): void;
   /**
    * Creates the tracing span of a turn.
@@ -256,13 +260,30 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return askPath === undefined ? this.request.metadata.path : identityOf(askPath);
   }
 
-  /** Is present once the turn has asked a handler under a full path. */
-  get askCounts(): AskCounts | undefined {
-    return this.#extras?.askCounts;
+  /** The `shortIdOf` the turn, once its calls have needed it. */
+  get shortId(): string | undefined {
+    return this.#extras?.shortId;
   }
 
-  set askCounts(counts: AskCounts | undefined) {
-    this.#open().askCounts = counts;
+  set shortId(id: string | undefined) {
+    this.#open().shortId = id;
+  }
+
+  /** The name of the turn's work, once it has been needed (`context/work.ts`). */
+  get work(): Work | undefined {
+    return this.#extras?.work;
+  }
+
+  set work(work: Work | undefined) {
+    this.#open().work = work;
+  }
+
+  /** Counts something that the run may do more than once, from 1. */
+  countOccurrence(label: string): number {
+    const counts = (this.#open().occurrences ??= new Map<string, number>());
+    const count = (counts.get(label) ?? 0) + 1;
+    counts.set(label, count);
+    return count;
   }
 
   /** The turn's part in a `transaction`, if it has one. */
@@ -278,7 +299,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.part?.isRoot === false;
   }
 
-  /** The turn that has taken over this one's call, after a conflict has ended its transaction. */
+  /** The turn that has taken over this one's call, such as after a conflict has ended its transaction. */
   get successor(): Turn | undefined {
     return this.#extras?.successor;
   }
@@ -323,13 +344,18 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#watcher.abort(this, error);
   }
 
-  /** What `ctx.now` and `ctx.random` have returned, if another run of the call may need it. */
-  get draws(): Draws | undefined {
-    return this.#extras?.draws;
+  /** Discards this run, and runs the call again as `opening` says. */
+  runAgain(opening: Opening): void {
+    this.#watcher.runAgain(this, opening);
   }
 
-  set draws(draws: Draws | undefined) {
-    this.#open().draws = draws;
+  /** What the handler has observed, if another run of the call may need it. */
+  get journal(): Journal | undefined {
+    return this.#extras?.journal;
+  }
+
+  set journal(journal: Journal | undefined) {
+    this.#open().journal = journal;
   }
 
   /** The calls that the turn holds back, in their order (`context/ask-gate.ts`). */
@@ -735,6 +761,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.hasDegradedRead === true;
   }
 
+  get hasRefused(): boolean {
+    return this.#extras?.refusal !== undefined;
+  }
+
   isRefusal(error: unknown): error is LatticeError {
     return error !== undefined && error === this.#extras?.refusal;
   }
@@ -763,7 +793,9 @@ export class TurnExtras {
   readonly asks: OpenAsk[] = [];
   askNumber = 0;
   askPath: AskPath | undefined = undefined;
-  askCounts: AskCounts | undefined = undefined;
+  shortId: string | undefined = undefined;
+  work: Work | undefined = undefined;
+  occurrences: Map<string, number> | undefined = undefined;
   changingAskCount = 0;
   omitsSeen = false;
   /** What `ctx.fail` threw. */
@@ -785,7 +817,7 @@ export class TurnExtras {
   successor: Turn | undefined = undefined;
   heldKey: EntityAddress | undefined = undefined;
   awaitedLocks: readonly Lock[] | undefined = undefined;
-  draws: Draws | undefined = undefined;
+  journal: Journal | undefined = undefined;
   heldAsks: HeldAsk[] | undefined = undefined;
   recordingKeys: Set<EntityName> | undefined = undefined;
   relayed: Relayed | undefined = undefined;

@@ -57,6 +57,8 @@ import type { TurnServices } from "./turn-services.ts";
 import { KeyLocks } from "./key-locks.ts";
 import { isWaitingRoot, KeyShedding } from "./key-shedding.ts";
 import { KeyWaits } from "./key-waits.ts";
+import { stallOf } from "../context/journal/endings.ts";
+import type { Opening } from "../context/journal/step.ts";
 import { RootLines } from "./root-lines.ts";
 import type { TransactionPart } from "./transaction-part.ts";
 
@@ -336,11 +338,23 @@ export class Turns implements TurnWatcher, TurnEnds {
   restart(turn: Turn, partOf: (next: Turn) => TransactionPart): void {
     const next = new Turn(turn.request, turn.operation, turn, this);
     next.part = partOf(next);
+    this.#replace(turn, next, turn.isExclusive && !turn.isNested, this.#letGo(turn));
+  }
+
+  runAgain(turn: Turn, opening: Opening): void {
+    const error = failures.runsAgain(turn);
+    const isStored = this.#pauseCount === 0 && this.#runner.reopenJournal(turn, opening);
+    turn.journal = undefined;
+    if (!isStored) return this.#cutOff(turn, error);
+    const next = new Turn(turn.request, turn.operation, turn, this);
+    this.#replace(turn, next, this.#queues.get(turn.queueName)?.running === turn, error);
+  }
+
+  #replace(turn: Turn, next: Turn, keepsPlace: boolean, error: LatticeError): void {
     turn.successor = next;
     this.#enlist(next);
-    const keepsPlace = turn.isExclusive && !turn.isNested;
     if (keepsPlace) this.requeue(next);
-    this.#cutOff(turn, this.#letGo(turn));
+    this.#cutOff(turn, error);
     if (!keepsPlace) this.#postpone(next, this.#now());
   }
 
@@ -406,10 +420,19 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   expired(turn: Turn): void {
     if (turn.phase === "waiting") this.#cutOff(turn, this.#overdue(turn, this.#now()));
-    else if (turn.phase === "running") this.#cutOff(turn, failures.expired(turn));
+    else if (turn.phase === "running") this.#endOverdue(turn);
     else if (turn.operation.isQuery) {
       this.settle(turn, failed(failures.unstableAnswer(turn, "not confirmed in time")));
     } else this.settle(turn, failed(failures.unconfirmed(turn)));
+  }
+
+  #endOverdue(turn: Turn): void {
+    const stall = stallOf(turn);
+    if (stall === undefined) return this.#cutOff(turn, failures.expired(turn));
+    turn.revoke(stall);
+    // It takes a moment to confirm the failure.
+    turn.deadlineAt = this.#now() + limits.deadlineMsDefault;
+    this.#enter(turn, () => this.#runner.fail(turn, turn.refuse(stall)));
   }
 
   isConfirming(turn: Turn): void {
@@ -834,6 +857,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#queues.get(turn.queueName)?.drop(turn);
     this.#backlog.remove(turn);
     turn.revoke(error);
+    if (turn.phase === "running" && this.#pauseCount === 0) this.#runner.interrupted(turn, error);
     this.settle(turn, failed(error));
     this.#free(turn);
     this.#takeUpIfFree();

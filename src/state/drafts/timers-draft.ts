@@ -86,6 +86,10 @@ export class TimersDraft {
     this.#write(timer);
   }
 
+  has(id: string): boolean {
+    return this.#elements.has(id);
+  }
+
   /** Cancels a timer, and returns whether it existed. */
   cancel(id: string): boolean {
     this.#scope.checkReadable();

@@ -95,6 +95,10 @@ export class CallerRecords implements Settled {
     }
   }
 
+  numberBelow(limit: number): number | undefined {
+    return this.#records[this.#placeOf({ number: limit, path: "" }) - 1]?.number;
+  }
+
   /** Records a call if it only moves the caller's mark forward, and returns whether it did. */
   moveMark(call: EndedCall, hybridTime: HybridTime): boolean {
     if (!isMark(call) || isSettled(call, this) || isSettled(call, call)) return false;

@@ -131,6 +131,12 @@ export class DedupeTable {
     return isOfCall && this.#path.startsWith(prefix) ? [this.#path] : [];
   }
 
+  /** Returns the highest number below `limit` that a record of the caller has. */
+  numberBelow(caller: string, limit: number): number | undefined {
+    if (this.#callers !== undefined) return this.#callers.get(caller)?.numberBelow(limit);
+    return caller === this.#caller && this.#number < limit ? this.#number : undefined;
+  }
+
   /** Whether the table has any record of a caller. */
   knows(caller: string): boolean {
     return this.#caller === caller || this.#callers?.get(caller) !== undefined;

@@ -316,7 +316,9 @@ export function writeFailure(to: Outgoing, failure: FailureMessage): void {
   // To an older end, send a failure that makes it retry.
   const isKnown = failure.code !== "late" || to.agreed.protocol >= 8;
   failureCode.write(to, isKnown ? failure.code : "unavailable");
-  to.bytes.u8(failure.indeterminate ? 1 : 0);
+  to.bytes.u8(
+    (failure.indeterminate ? 1 : 0) | (failure.hadEffects && to.agreed.protocol > 14 ? 2 : 0),
+  );
   milliseconds.write(to, failure.retryAfterMs);
   to.names.write(to.bytes, failure.node);
   to.names.write(to.bytes, failure.primary);
@@ -330,7 +332,7 @@ export function readFailure(from: Incoming): FailureMessage {
   const { bytes } = from;
   const id = bytes.varint();
   const code = failureCode.read(from);
-  const indeterminate = bytes.u8() !== 0;
+  const effects = bytes.u8();
   const retryAfterMs = bytes.varint();
   const node = from.names.read(bytes);
   const primary = from.names.read(bytes);
@@ -342,12 +344,13 @@ export function readFailure(from: Incoming): FailureMessage {
     id,
     code,
     message,
-    indeterminate,
+    indeterminate: (effects & 1) !== 0,
     retryAfterMs,
     node,
     primary,
     call,
     data: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
     ...(reason !== undefined && { reason }),
+    ...(effects > 1 && { hadEffects: true }),
   };
 }

@@ -1,0 +1,109 @@
+/** What the end of a turn adds to the records of its key, for the next run of the same work. */
+import type { LatticeError } from "../../../model/error.ts";
+import type { Entity } from "../../../state/entity.ts";
+import type { EndedCall } from "../../../state/envelope/call-record.ts";
+import { isFinal } from "../../outbox/redelivery.ts";
+import { accidental, isDeliberate } from "../../turns/deliberate-refusal.ts";
+import { turnError } from "../../turns/turn-failures.ts";
+import { isBackgroundWork } from "../../turns/turn-request.ts";
+import type { TurnServices } from "../../turns/turn-services.ts";
+import type { Turn } from "../../turns/turn.ts";
+import { keepWork } from "../work.ts";
+import { Journal, keepsJournal } from "./journal.ts";
+import {
+  afterFailure,
+  afterInterruption,
+  afterLateUndo,
+  afterNoEffect,
+  withOldDraws,
+} from "./openings.ts";
+import type { Opening } from "./step.ts";
+
+/** Background work fails once this many runs in a row were still replaying at their deadline. */
+const stallsMax = 5;
+
+/** Returns the journal of a turn that ends, even if its handler has not used `ctx` in this run. */
+export function lastJournalOf(
+  turn: Turn,
+  services: TurnServices,
+  entity: Entity,
+): Journal | undefined {
+  if (turn.journal === undefined && entity.retryBytes > 0 && keepsJournal(turn))
+    turn.journal = new Journal(turn, services, entity);
+  return turn.journal;
+}
+
+/** Returns the records for a turn that was cut off. */
+export function recordsOfInterruption(
+  turn: Turn,
+  journal: Journal,
+  error: LatticeError,
+): EndedCall[] {
+  if (!isWorthClosing(journal, error)) return [];
+  const isStall = error.code === "deadline_exceeded" && isStalling(turn, journal);
+  return journal.close(afterInterruption(journal, isStall ? journal.opening.stallCount + 1 : 0));
+}
+
+/** A run that waits for a key or an outside service has finished replaying long before its deadline. */
+function isStalling({ operation, deadlineAt }: Turn, journal: Journal): boolean {
+  const { deadlineMs } = operation.function.settings;
+  return journal.replayedAt > deadlineAt - deadlineMs / 2 && !journal.hasAdvanced;
+}
+
+/** Returns the error for background work that has reached its deadline, if it only ever replays. */
+export function stallOf(turn: Turn): LatticeError | undefined {
+  const { journal, request } = turn;
+  if (journal === undefined || journal.opening.stallCount + 1 < stallsMax) return undefined;
+  if (!isBackgroundWork(request) || !isStalling(turn, journal)) return undefined;
+  const why = `${stallsMax} runs in a row have used up their time before they reached a new call`;
+  const advice = "raise the function's deadlineMs, or move the work into a task";
+  return accidental(turnError(turn, "failed_precondition", `${why}: ${advice}`));
+}
+
+/**
+ * Returns the records for a turn that has failed. If it has only finished the undo of an earlier failure,
+ * the retry is yet to come, and this returns how that begins.
+ */
+export function endFailedRun(
+  turn: Turn,
+  services: TurnServices,
+  entity: Entity,
+  error: LatticeError,
+): EndedCall[] | Opening {
+  const journal = turn.hasRun ? lastJournalOf(turn, services, entity) : undefined;
+  if (journal === undefined) return [];
+  const opening = isWorthClosing(journal, error) ? openingAfter(turn, journal, error) : undefined;
+  const hasUndone = journal.opening.isUndoing && opening?.isUndoing === false;
+  if (hasUndone && !journal.hasReturned) return opening;
+  const records = opening === undefined ? [] : journal.close(opening);
+  const isAccident = !isDeliberate(error);
+  if (!isFinal(error) || !mustBeKept(journal, isAccident)) return records;
+  return [...records, ...keepWork(turn, services, entity, isAccident)];
+}
+
+function openingAfter(turn: Turn, journal: Journal, error: LatticeError): Opening {
+  const isInterrupted = journal.hasReturned && error.retryable;
+  return isInterrupted ? afterInterruption(journal) : afterFailure(turn, journal, turn.hasRefused);
+}
+
+/** A run that was lost may have had effects without a note, which this one has not got to. */
+function mustBeKept(journal: Journal, isAccident: boolean): boolean {
+  return journal.hasEffects || (isAccident && journal.isBehind && journal.mayHaveTwin);
+}
+
+/** After an abort, the next run must know that this one has made no further calls. */
+function isWorthClosing(journal: Journal, { code }: LatticeError): boolean {
+  return journal.hasEffects || !journal.storage.isEmpty || code === "aborted";
+}
+
+/** Returns how a retry whose handler has returned must begin again, if its result cannot stand. */
+export function correctionOf(turn: Turn, journal: Journal): Opening | undefined {
+  const lateUndo = afterLateUndo(turn, journal);
+  return lateUndo ?? (journal.blamesDraws(undefined) ? withOldDraws(journal) : undefined);
+}
+
+/** Returns the records for a nested call that has changed nothing, and may be made again under its name. */
+export function recordsOfNoEffect(journal: Journal | undefined): EndedCall[] {
+  if (journal === undefined || journal.storage.isEmpty) return [];
+  return journal.close(afterNoEffect(journal));
+}

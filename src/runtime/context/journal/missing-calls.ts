@@ -1,0 +1,74 @@
+/** Follows which of the calls that a retry is expected to make it has not made yet. */
+import {
+  followsDraw,
+  handlerOf,
+  idOfStep,
+  targetOf,
+  type Request,
+  type Retry,
+  type Step,
+} from "./step.ts";
+
+export class MissingCalls {
+  readonly #retry: Retry;
+  readonly #tried: ReadonlySet<string>;
+  readonly #all = new Map<string, Step>();
+  /** The missing calls by key and operation, and those that came after a draw by function and operation. */
+  readonly #byTarget = new Map<string, Set<Step>>();
+  readonly #drawnByHandler = new Map<string, Set<Step>>();
+  /** The missing calls that a draw may have chosen to make. */
+  readonly #chosen = new Set<Step>();
+
+  constructor(retry: Retry) {
+    this.#retry = retry;
+    this.#tried = new Set(retry.tried);
+    for (const step of retry.expected) {
+      this.#all.set(idOfStep(step), step);
+      for (const set of this.#setsOf(step)) set.add(step);
+    }
+  }
+
+  get all(): Step[] {
+    return [...this.#all.values()];
+  }
+
+  made(step: Step): void {
+    const id = idOfStep(step);
+    const expected = this.#all.get(id);
+    if (expected === undefined) return;
+    this.#all.delete(id);
+    for (const set of this.#setsOf(expected)) set.delete(expected);
+  }
+
+  /** Returns a missing call of the same key and operation, which a new call seems to replace. */
+  replacedBy(request: Request): Step | undefined {
+    return this.#byTarget.get(targetOf(request))?.values().next().value;
+  }
+
+  /**
+   * Whether new draws seem to have changed a call, or led the handler past one.
+   * @param request a new call, or `undefined` if the handler has returned
+   */
+  blamesDraws(request: Request | undefined): boolean {
+    if (this.#retry.fallback === undefined) return false;
+    if (request === undefined) return this.#chosen.size > 0;
+    const handler = handlerOf(request);
+    if ((this.#drawnByHandler.get(handler)?.size ?? 0) > 0) return true;
+    return this.#chosen.size > 0 && !this.#tried.has(handler);
+  }
+
+  #setsOf(step: Step): Set<Step>[] {
+    const sets = [setIn(this.#byTarget, targetOf(step))];
+    if (followsDraw(step)) sets.push(setIn(this.#drawnByHandler, handlerOf(step)));
+    // If no step explains the failure, the time may have caused it, and the call may only have logged that.
+    if (step.hadRandom || (step.readingCount > 0 && this.#retry.isExplained))
+      sets.push(this.#chosen);
+    return sets;
+  }
+}
+
+function setIn(sets: Map<string, Set<Step>>, name: string): Set<Step> {
+  let set = sets.get(name);
+  if (set === undefined) sets.set(name, (set = new Set()));
+  return set;
+}

@@ -1,0 +1,71 @@
+/**
+ * Works out where a run has failed, and which of its effects it has undone afterward. A handler does not
+ * say so, and this goes by the outcomes that it has seen.
+ */
+import { decodeValue } from "../../../codec/value-bytes.ts";
+import type { MadeStep } from "./journal.ts";
+import { errorOf, mayStand, targetOf, type Step } from "./step.ts";
+
+/**
+ * Returns when the handler saw the outcome that explains its failure, or `Infinity` if none does.
+ * @param isRefusal whether the handler has chosen to fail, rather than thrown
+ */
+export function failedAt(made: readonly MadeStep[], isRefusal: boolean): number {
+  const seen = made.filter(({ step }) => step.seenAt > 0);
+  const lastSuccess = new Map(
+    seen.filter(isSuccess).map(({ step }) => [targetOf(step), step.madeAt]),
+  );
+  const effects = seen.map(({ step }) => step).filter(mayStand);
+  const firstEffect = new Map(effects.toReversed().map(({ key, madeAt }) => [key, madeAt]));
+  // A call that has succeeded at a later try explains nothing.
+  const lasting = seen.filter(({ step }) => (lastSuccess.get(targetOf(step)) ?? 0) < step.seenAt);
+  const errors = lasting.filter(({ hasFailed }) => hasFailed);
+  const noes = lasting.filter(({ step }) => isNo(step, isRefusal));
+  // A setback at a key that the run has changed before may be that of an undo.
+  const isForward = ({ step }: MadeStep): boolean =>
+    (firstEffect.get(step.key) ?? Infinity) >= step.madeAt;
+  const suspects = [errors.filter(isForward), noes.filter(isForward), errors, noes].map(
+    firstOfLast,
+  );
+  const [error, no, ...others] = suspects;
+  // An error that was followed by an effect and then by a "no" has been got over.
+  const isGotOver = (step: Step): boolean =>
+    step.madeAt > error! && step.madeAt < no! && firstEffect.get(step.key) === step.madeAt;
+  if (error !== undefined && no !== undefined && effects.some(isGotOver)) return no;
+  return error ?? no ?? others.find((at) => at !== undefined) ?? Infinity;
+}
+
+function isSuccess({ step, hasFailed }: MadeStep): boolean {
+  return !hasFailed && (step.kind !== "call" || mayStand(step));
+}
+
+/** Whether an answer may have said no. Any answer that changed nothing may have led to a refusal. */
+function isNo({ kind, effect, answer }: Step, isRefusal: boolean): boolean {
+  if (kind !== "call" || effect !== "none" || !ArrayBuffer.isView(answer)) return false;
+  return isRefusal || (answer.length > 0 && !decodeValue(answer));
+}
+
+/** Returns when the last setback was seen, or else the first of those that were under way together with it. */
+function firstOfLast(setbacks: readonly MadeStep[]): number | undefined {
+  const steps = setbacks.map(({ step }) => step).sort((a, b) => b.seenAt - a.seenAt);
+  return steps.findLast(({ seenAt }) => seenAt > steps[0]!.madeAt)?.seenAt;
+}
+
+/** Returns the calls that came after the failure, on keys that the run had changed before it. */
+export function undosOf(calls: readonly Step[], failedAt: number): Step[] {
+  const changed = new Set(calls.flatMap(({ key, madeAt }) => (madeAt < failedAt ? key : [])));
+  return calls.filter(({ key, madeAt }) => madeAt > failedAt && changed.has(key));
+}
+
+/** Returns the undos whose outcome is unknown, and that the handler has not repeated with success. */
+export function unfinishedOf(undos: readonly Step[]): Step[] {
+  const finishedAt = new Map<string, number>();
+  for (const step of undos)
+    if (step.effect === "certain") finishedAt.set(targetOf(step), step.madeAt);
+  return undos.filter(
+    (step) =>
+      step.effect === "possible" &&
+      errorOf(step)?.indeterminate !== false &&
+      (finishedAt.get(targetOf(step)) ?? 0) < step.madeAt,
+  );
+}
