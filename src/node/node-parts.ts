@@ -37,6 +37,7 @@ import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
 import { ClusterFormat } from "../runtime/cluster/cluster-format.ts";
+import { UpgradeTime } from "../runtime/cluster/upgrade-time.ts";
 import { featuresOf } from "../runtime/cluster/format-stage.ts";
 import { FirstCopies } from "../runtime/cluster/first-copies.ts";
 import { GenerationFence } from "../runtime/cluster/generation.ts";
@@ -98,6 +99,7 @@ export class NodeParts {
   readonly peers: PeerBook;
   readonly links: Links;
   readonly format: ClusterFormat;
+  readonly upgrade: UpgradeTime;
   readonly fence: GenerationFence;
   readonly silence: SilenceWatch;
   readonly cluster: ClusterDriver;
@@ -246,6 +248,7 @@ export class NodeParts {
     operations.addAll(
       serveProbes((sender, id, probe) => this.callsByPeer.get(sender)?.follow(id, probe) ?? null),
     );
+    this.upgrade = this.#makeUpgradeTime();
     const later = { turns: () => this.turns, server: () => this.calls };
     const { watches } = foundation;
     this.caller = new NodeCaller({ ...this.#around(), clusterClock, watches, ...later });
@@ -341,6 +344,7 @@ export class NodeParts {
       partitionCount,
       members: disk.owner?.members ?? [],
       ...this.format.stages,
+      upgrade: this.upgrade.stored,
     };
     await disk.begin({ ...owner, lives: [...lives, identity.boot] }, this.#wiring.diskEvents(this));
   }
@@ -472,8 +476,10 @@ export class NodeParts {
       admit: (greeting) => {
         const { node, features } = greeting;
         const refused = this.#refuseOrigin(node, features) ?? this.format.admit(greeting);
-        if (refused === undefined) this.fence.admitted(features);
-        return refused;
+        if (refused !== undefined) return refused;
+        this.fence.admitted(features);
+        this.upgrade.admitted(greeting);
+        return undefined;
       },
       acceptClient: (channel, hello, known) => this.clients.accept(channel, hello, known),
     });
@@ -492,6 +498,22 @@ export class NodeParts {
       this.#announceAll();
     };
     return new GenerationFence({ platform, disk, links, partitions, isAlone, resumed });
+  }
+
+  #makeUpgradeTime(): UpgradeTime {
+    const { identity, platform, disk } = this.foundation;
+    const { clusterNow, cluster, links, requests } = this;
+    return new UpgradeTime({
+      self: identity.id,
+      boot: identity.boot,
+      clock: platform.clock,
+      clusterNow,
+      cluster,
+      links,
+      requests,
+      operations: this.hooks.operations,
+      disk,
+    });
   }
 
   #watchMemory(): MemoryWatch {
@@ -596,6 +618,7 @@ export class NodeParts {
       calls: this.caller,
       moves: this.running,
       background: this.background,
+      upgrade: this.upgrade,
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {
@@ -757,6 +780,7 @@ export class NodeParts {
     const features = [
       ...featuresOf(format.stages),
       ...fence.features,
+      ...this.upgrade.features,
       ...(hooks.keeper?.features ?? []),
     ];
     return { cluster: this.settings.cluster, node: this.foundation.identity, features };

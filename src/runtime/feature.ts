@@ -14,6 +14,7 @@ import type { NodeRequests } from "./calls/node-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import type { ClusterDriver } from "./cluster/cluster-driver.ts";
 import type { ClusterFormat } from "./cluster/cluster-format.ts";
+import type { UpgradeTime } from "./cluster/upgrade-time.ts";
 import type { GenerationFence } from "./cluster/generation.ts";
 import type { Routes } from "./cluster/routes.ts";
 import type { Announcer } from "./diagnostics/announcer.ts";
@@ -138,6 +139,7 @@ export interface Runtime extends TurnServices {
    * an older release can still read it.
    */
   readonly format: Pick<ClusterFormat, "current" | "require" | "speaks" | "stages" | "inherit">;
+  readonly upgrade: Pick<UpgradeTime, "endedAt" | "saved" | "inherit">;
   readonly clients: Pick<
     ClientSessions,
     "isConnected" | "push" | "hasRoom" | "announceLeaving" | "close"

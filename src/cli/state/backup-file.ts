@@ -45,6 +45,11 @@ export interface Manifest extends LeftOut {
   readonly cluster: string;
   /** The instant that the backup captures. Format 1 has none. */
   readonly at?: string;
+  /**
+   * The cluster time at which version 0.7.0 or an earlier one last ran in the cluster, or 0 if none
+   * ever did. It is absent if such a version took the backup, or may have been a member.
+   */
+  readonly upgradedAt?: number;
   /** The members that did not answer when the backup was taken, if any. */
   readonly absent?: readonly string[];
   /** When the backup began. In format 1, each key was read between `begunAt` and `endedAt`. */

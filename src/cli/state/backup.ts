@@ -79,13 +79,14 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
       },
     });
   const keys = await holding(cluster, cut, read);
-  const { absent } = cut;
+  const { absent, upgradedAt } = cut;
   const { bytes, pendingSends } = tally;
   // An upgrade may have been finished meanwhile. The keys have their own marks, in case nobody answers.
   await cluster.look().catch(() => undefined);
   return {
     format: formatOfCut(cluster.format),
     at: cut.at,
+    ...(upgradedAt !== undefined && { upgradedAt }),
     ...(absent.length > 0 && { absent }),
     ...unfinished.leftOut,
     cluster: cluster.name,

@@ -150,5 +150,7 @@ async function planOf({ file, manifest }: Backup): Promise<RestorePlan> {
 }
 
 function pageOf({ manifest }: Backup, step: string): string {
-  return `restore?${new URLSearchParams({ step, backup: manifest.sha256 }).toString()}`;
+  const query = new URLSearchParams({ step, backup: manifest.sha256 });
+  if (manifest.upgradedAt !== undefined) query.set("upgradedAt", String(manifest.upgradedAt));
+  return `restore?${query.toString()}`;
 }

@@ -43,6 +43,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.clockWatch.look();
       parts.memory.look();
       parts.detours.look();
+      parts.upgrade.look();
       parts.partitions.intake.look();
       parts.partitions.checkpoints.look();
       forgetPeers(parts);

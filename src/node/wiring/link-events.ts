@@ -18,6 +18,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.wasLinked = true;
       parts.format.linkUp(peer.id);
       parts.fence.linkUp(peer.id);
+      parts.upgrade.linkUp(peer.id);
       // A linked node never rebuilds its parts with a higher boot id, so it will not restore its
       // copies again.
       parts.foundation.disk?.releaseRestored();

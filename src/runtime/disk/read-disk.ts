@@ -39,6 +39,18 @@ export interface DiskIdentity extends Partial<FormatStages> {
   readonly epoch?: number;
   /** The wall-clock time at which the log was last cleaned of deleted data. They ignore this too. */
   readonly cleanedAt?: number;
+  /** Version 0.7.0 and earlier ones do not read this, but may keep it. */
+  readonly upgrade?: StoredUpgrade;
+}
+
+/** What a node knew about the upgrade from 0.7.0 (`../cluster/upgrade-time.ts`). */
+export interface StoredUpgrade {
+  /** The process that wrote this. If another has used the folder since, that was an earlier version. */
+  readonly boot: BootId;
+  /** The cluster time at which the upgrade last ended, or 0. */
+  readonly at: number;
+  /** Present while the upgrade is under way: the members that this node itself has met as old. */
+  readonly old?: readonly NodeId[];
 }
 
 export interface ReadOptions extends RestoreOptions {

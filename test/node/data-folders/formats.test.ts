@@ -62,6 +62,7 @@ describe("the samples", { concurrency: 8 }, () => {
       }
       const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
       assert.equal(timers, 3);
+      assert.ok(nodes.every(({ parts }) => Number.isFinite(parts.upgrade.endedAt)));
       const hasGeneration = nodes[0]!.parts.fence.features.some((each) =>
         each.startsWith("restored="),
       );

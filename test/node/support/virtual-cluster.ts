@@ -13,7 +13,7 @@ import type { Feature, FeatureOptions } from "../../../src/runtime/feature.ts";
 import { InProcessCompute } from "../../../src/testing/in-process-compute.ts";
 import { MemoryNetwork } from "../../../src/transport/memory-network.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
-import { speakVersion7 } from "./speak-version-7.ts";
+import { speakVersion } from "./speak-version.ts";
 import { functions, type TestFunctions } from "./functions.ts";
 
 const port = 7400;
@@ -168,7 +168,7 @@ export class VirtualCluster {
 
   #transportFor(platform: VirtualNode, host: string): Transport {
     const transport = this.network.transportFor(host, platform.input);
-    return this.old.has(host) ? speakVersion7(transport) : transport;
+    return this.old.has(host) ? speakVersion(7, transport) : transport;
   }
 
   /** Runs until `holds`, at most `limitMs`; says what did not come true. Returns how long it took. */

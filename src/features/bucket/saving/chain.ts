@@ -119,6 +119,7 @@ export class Chain {
 
   async #isUnchanged(): Promise<boolean> {
     if (this.mustWrite || this.parent === undefined) return false;
+    if (this.parent.instant.upgradedAt !== this.#runtime.upgrade.saved) return false;
     return isUnchangedSince(this.#runtime, this.parent.instant);
   }
 

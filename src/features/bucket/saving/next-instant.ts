@@ -121,8 +121,9 @@ export function instantAfter(
   {
     generation,
     stages,
+    upgradedAt,
     ...moment
-  }: Moment & Pick<Instant, "generation"> & { stages: FormatStages },
+  }: Moment & Pick<Instant, "generation" | "upgradedAt"> & { stages: FormatStages },
   uploads: readonly Uploaded[],
 ): Instant {
   const before = parent?.instant;
@@ -149,6 +150,7 @@ export function instantAfter(
   return {
     format: bucketFormatAt(stages),
     stages,
+    upgradedAt,
     number,
     generation,
     ...datingAfter(before, moment),

@@ -74,7 +74,7 @@ export async function saveCut(
     return instantAfter(
       parent,
       plan,
-      { ...how, ...moment, stages: runtime.format.stages },
+      { ...how, ...moment, stages: runtime.format.stages, upgradedAt: runtime.upgrade.saved },
       uploaded,
     );
   } finally {

@@ -330,7 +330,8 @@ export class Founder {
         generation: head!.generation,
         mark,
       };
-      const first = instantOfSuccessor({ key, instant }, now);
+      const upgradedAt = this.#runtime.upgrade.saved;
+      const first = { ...instantOfSuccessor({ key, instant }, now), upgradedAt };
       const firstKey = await this.#patiently(() => archive.writeInstant(first));
       await this.#changeOwn({ instant: firstKey });
       return head!.heldAt;
@@ -361,11 +362,12 @@ export class Founder {
     archive: Archive,
     find: () => Promise<Instant>,
   ): Promise<Instant> {
-    const { platform, routes, format } = this.#runtime;
+    const { platform, routes, format, upgrade } = this.#runtime;
     try {
       const instant = await this.#patiently(find);
       checkCount(archive.url, instant.partitions.length, routes.partitionCount);
       format.inherit(stagesAt(instant), archive.url);
+      upgrade.inherit(instant.upgradedAt);
       await loadInstant({ platform, archive, instant, founding, signal: this.#stopping.signal });
       await checkCode(this.#runtime, this.#buckets, archive, (partition, name) =>
         founding.replicas[partition]!.stateBytes(name),

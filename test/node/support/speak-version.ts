@@ -1,20 +1,20 @@
 /**
- * A transport whose user speaks protocol version 7 with everybody, as one of an earlier release does:
+ * A transport whose user speaks an older protocol version with everybody, as one of an earlier release does:
  * the hellos that it sends and gets offer nothing newer.
  */
 import { messageCodes } from "../../../src/wire/message-codes.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
 
-/** Frame version, message, length and the lowest version come before it, each in one byte. */
-const protocolMaxAt = 4;
+/** The frame's length begins here, after the frame version and the message's code. */
+const lengthAt = 2;
 
-export function speakVersion7(transport: Transport): Transport {
+export function speakVersion(version: number, transport: Transport): Transport {
   return {
     dial(address, handlers, options) {
       const connection = transport.dial(address, handlers, options);
       const send = connection.send.bind(connection);
       connection.send = (frame) => {
-        send(offeringSeven(frame));
+        send(offering(version, frame));
       };
       return connection;
     },
@@ -24,7 +24,7 @@ export function speakVersion7(transport: Transport): Transport {
         return {
           ...handlers,
           frame: (frame) => {
-            handlers.frame(offeringSeven(frame));
+            handlers.frame(offering(version, frame));
           },
         };
       });
@@ -32,9 +32,11 @@ export function speakVersion7(transport: Transport): Transport {
   };
 }
 
-function offeringSeven(frame: Uint8Array): Uint8Array {
+function offering(version: number, frame: Uint8Array): Uint8Array {
   if (frame[1] !== messageCodes.hello) return frame;
   const changed = frame.slice();
-  changed[protocolMaxAt] = 7;
+  const lengthEndsAt = frame.findIndex((byte, at) => at >= lengthAt && byte < 0x80);
+  // The lowest and the highest version follow, each in one byte.
+  changed[lengthEndsAt + 2] = version;
   return changed;
 }
