@@ -1,9 +1,13 @@
 /**
  * `npm run simulate` runs whole clusters on virtual time, one per seed, on all cores; with `--seed N`
- * it runs one and tells what happened.
+ * it runs one and tells what happened. With `--programs`, the seeds also generate the handlers.
  */
+import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import path from "node:path";
 import { parseArgs } from "node:util";
+import { promises } from "../test/simulation/programs/judge.ts";
+import { runPrograms, type ProgramOutcome } from "../test/simulation/programs/run-programs.ts";
 import { invariants } from "./simulation/judges/invariants.ts";
 import { Progress } from "./cluster/progress.ts";
 import { runSeeds } from "./simulation/run-seeds.ts";
@@ -25,12 +29,16 @@ judges what is left by named invariants. At the end it prints what was exercised
   --workers W     processes at once (default: one per core)
   --seed N        this seed alone: what happened in it, and why it failed
   --transcript    with --seed: every message
+  --programs      run generated handlers, and judge their effects; --seed shrinks a
+                  program that fails, unless you add --transcript
+  --build DIR     with --programs: test the built checkout in this folder
   --help          this text
 
 Examples:
   npm run simulate -- --seeds 2000
   npm run simulate -- --seeds 500 --from 3000
   npm run simulate -- --seed 42 --transcript > transcript.txt
+  npm run simulate -- --programs --seeds 2000
 
 Exit codes: 0 no violation, 1 an invariant failed or something was hardly exercised, 2 usage
 `;
@@ -51,6 +59,7 @@ async function main(): Promise<number> {
     process.stdout.write(usage);
     return exits.holds;
   }
+  if (options.programs) return runGenerated(options);
   return options.seed === undefined ? runMany(options) : runOne(options.seed, options.transcript);
 }
 
@@ -61,6 +70,8 @@ interface Options {
   readonly part: keyof Scenario | undefined;
   readonly workers: number;
   readonly transcript: boolean;
+  readonly programs: boolean;
+  readonly build: string | undefined;
 }
 
 /** @throws Error that says what is wrong with the arguments */
@@ -73,10 +84,15 @@ function readOptions(): Options | "help" {
       with: { type: "string" },
       workers: { type: "string", default: String(availableParallelism()) },
       transcript: { type: "boolean", default: false },
+      programs: { type: "boolean", default: false },
+      build: { type: "string" },
       help: { type: "boolean", default: false },
     },
   });
   if (values.help) return "help";
+  if (values.programs && values.with !== undefined)
+    throw new Error("--with does not apply to --programs");
+  if (!values.programs && values.build !== undefined) throw new Error("--build needs --programs");
   return {
     seed: values.seed === undefined ? undefined : count("--seed", values.seed),
     seeds: count("--seeds", values.seeds),
@@ -84,7 +100,14 @@ function readOptions(): Options | "help" {
     part: values.with === undefined ? undefined : partOf(values.with),
     workers: count("--workers", values.workers),
     transcript: values.transcript,
+    programs: values.programs,
+    build: values.build === undefined ? undefined : builtFolder(values.build),
   };
+}
+
+function builtFolder(folder: string): string {
+  if (existsSync(path.join(folder, "dist/entry/testing.js"))) return path.resolve(folder);
+  throw new Error(`--build takes a checkout in which npm run build has run, not ${folder}`);
 }
 
 function partOf(name: string): keyof Scenario {
@@ -165,6 +188,47 @@ async function runOne(seed: number, transcript: boolean): Promise<number> {
   if (isBad) printFailure(result);
   else console.log("no violation");
   return isBad ? exits.fails : exits.holds;
+}
+
+async function runGenerated(options: Options): Promise<number> {
+  const { seed, build, transcript } = options;
+  const [from, seedCount] = seed === undefined ? [options.from, options.seeds] : [seed, 1];
+  const progress = new Progress("seeds", seedCount);
+  const failed: ProgramOutcome[] = [];
+  const startedAt = performance.now();
+  let endedCount = 0;
+  await runPrograms({
+    from,
+    seedCount,
+    build,
+    workerCount: options.workers,
+    story: seed === undefined ? undefined : transcript ? "whole" : "shrunk",
+    ended: (outcome) => {
+      const { violations, story } = outcome;
+      const shown = new Map(
+        violations.toReversed().map(({ promise, detail }) => [promise, detail]),
+      );
+      if (story !== undefined) console.log(story);
+      if (violations.length > 0) {
+        failed.push(outcome);
+        const lines = [...shown].map(
+          ([promise, detail]) => `  ${promise}: ${promises[promise]}\n      ${detail}`,
+        );
+        console.log(`\nseed ${outcome.seed} failed:\n${lines.join("\n")}`);
+      }
+      if (seed === undefined) progress.update(++endedCount, `${failed.length} failed`);
+    },
+  });
+  progress.end();
+  const seconds = (performance.now() - startedAt) / 1000;
+  if (seed === undefined) console.log(`${(seedCount / seconds).toFixed(1)} seeds per second`);
+  const seeds = failed.map((outcome) => outcome.seed).sort((a, b) => a - b);
+  console.log(
+    seeds.length === 0
+      ? "no violation"
+      : `${seeds.length} of ${seedCount} seeds failed: ${seeds.join(" ")}`,
+  );
+  return seeds.length === 0 ? exits.holds : exits.fails;
 }
 
 function failureLine({ seed, violations, problem }: SeedOutcome): string {

@@ -4,7 +4,7 @@ import { repositoryRoot } from "../checks/source-files.ts";
 import { bundle } from "../programs/bundle.ts";
 import type { SeedOutcome, SeedRequest } from "./seed-outcome.ts";
 
-export interface RunSeedsOptions {
+export interface RunSeedsOptions<Outcome = SeedOutcome> {
   /** Asked for the next one until it gives none. */
   next(): number | undefined;
   readonly workerCount: number;
@@ -16,13 +16,12 @@ export interface RunSeedsOptions {
   /** A process that tells nothing for so long hangs. @default 120,000 */
   readonly hangMs?: number;
   /** Return true to stop early. */
-  ended(outcome: SeedOutcome): boolean;
+  ended(outcome: Outcome): boolean;
 }
 
 /** A process that was to end for a reason of its own: it died, or it hangs. */
 export class SeedProcessError extends Error {}
 
-const program = "scripts/simulation/seed-worker.ts";
 /** A run makes much garbage, and every core has a worker, so helper threads would only be in the way. */
 const workerFlags = [
   ...["--enable-source-maps", "--single-threaded-gc"],
@@ -35,25 +34,35 @@ const hangMsDefault = 120_000;
 const tickMs = 1_000;
 
 /** Resolves when all are done. @throws SeedProcessError that names the seed */
-export async function runSeeds(options: RunSeedsOptions): Promise<void> {
+export function runSeeds(options: RunSeedsOptions): Promise<void> {
+  return runInWorkers("scripts/simulation/seed-worker.ts", [], options);
+}
+
+/** Like `runSeeds`, for any program that answers each `SeedRequest` with an outcome. */
+export async function runInWorkers<Outcome>(
+  program: string,
+  words: readonly string[],
+  options: RunSeedsOptions<Outcome>,
+): Promise<void> {
   const run = { isStopped: false };
   const [script = ""] = await bundle([program], options.root ?? repositoryRoot);
   const workers = Array.from({ length: options.workerCount }, () =>
-    runWorker(script, options, run),
+    runWorker(script, words, options, run),
   );
   const ends = await Promise.allSettled(workers);
   for (const end of ends) if (end.status === "rejected") throw end.reason;
 }
 
-function runWorker(
+function runWorker<Outcome>(
   script: string,
-  options: RunSeedsOptions,
+  words: readonly string[],
+  options: RunSeedsOptions<Outcome>,
   run: { isStopped: boolean },
 ): Promise<void> {
   const { hangMs = hangMsDefault, seedCount = 0, workerCount } = options;
   const isLong = seedCount / workerCount >= inliningSeedsMin;
   const execArgv = isLong ? workerFlags : [...workerFlags, "--no-turbo-inlining"];
-  const worker = fork(script, { execArgv });
+  const worker = fork(script, words, { execArgv });
   return new Promise((resolve, reject) => {
     let seed: number | undefined;
     let hang: NodeJS.Timeout | undefined;
@@ -78,8 +87,8 @@ function runWorker(
         if (++ticks * tickMs >= hangMs) end(`has not ended in ${hangMs} ms`);
       }, tickMs);
     };
-    worker.on("message", (outcome: SeedOutcome) => {
-      run.isStopped ||= options.ended(outcome);
+    worker.on("message", (outcome) => {
+      run.isStopped ||= options.ended(outcome as Outcome);
       goOn();
     });
     worker.once("error", (error) => {

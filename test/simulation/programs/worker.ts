@@ -1,0 +1,64 @@
+/** Runs the programs of seeds for `run-programs.ts`. Its arguments are the options `build` and `story`. */
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+import type { SeedRequest } from "../../../scripts/simulation/seed-outcome.ts";
+import { programOf } from "./generate.ts";
+import { judge, type Violation } from "./judge.ts";
+import type { Program } from "./program.ts";
+import { runProgram, type Product } from "./run-program.ts";
+import type { ProgramOutcome } from "./run-programs.ts";
+import { shrink } from "./shrink.ts";
+import { sourceOf } from "./source.ts";
+
+const [build = "", story] = process.argv.slice(2);
+const loading = load();
+/** Rejections that nobody handles belong to the program that runs. */
+const problems: unknown[] = [];
+process.on("unhandledRejection", (reason) => problems.push(reason));
+process.on("message", (request: SeedRequest) => {
+  void runSeed(request).then((outcome) => process.send?.(outcome));
+});
+
+async function load(): Promise<Product> {
+  if (build === "")
+    return { ...(await import("latticework")), ...(await import("latticework/testing")) };
+  const entry = (name: string): Promise<object> =>
+    import(pathToFileURL(path.join(build, "dist/entry", name)).href) as Promise<object>;
+  return { ...(await entry("main.js")), ...(await entry("testing.js")) } as Product;
+}
+
+async function runSeed({ seed, isReadable }: SeedRequest): Promise<ProgramOutcome> {
+  Error.stackTraceLimit = isReadable ? 20 : 0;
+  const program = programOf(seed);
+  const { violations, tell } = await attempt(program);
+  if (!isReadable) return { seed, violations };
+  const [first] = violations;
+  if (first === undefined || story === "whole") return { seed, violations, story: tell() };
+  const smallest = await shrink(program, async (smaller) =>
+    (await attempt(smaller)).violations.some(({ promise }) => promise === first.promise),
+  );
+  return { seed, violations, story: (await attempt(smallest)).tell() };
+}
+
+async function attempt(program: Program): Promise<{ violations: Violation[]; tell: () => string }> {
+  const run = await runProgram(await loading, program).catch(
+    (error: unknown) => void problems.push(error),
+  );
+  const violations = run === undefined ? [] : judge(program, run.history);
+  for (const problem of problems.splice(0))
+    violations.push({ promise: "runs", detail: (problem as Error).stack ?? String(problem) });
+  const tell = (): string =>
+    [
+      sourceOf(program),
+      "\nWhat happened, in virtual milliseconds (#n numbers the runs of handlers):",
+      ...(run?.trace ?? []),
+      "\nEffects:",
+      ...(run?.history.effects ?? []).map(({ key, place, amount, tag, value, report }) => {
+        const claims = report?.map((claim) => claim.tag + (claim.isUnknown ? "?" : "")).join(" ");
+        const rest = `${value === null ? "" : ` with ${value}`}${claims === undefined ? "" : `, reports [${claims}]`}`;
+        return `  ${key} ${place}: ${amount > 0 ? "+" : "-"}${tag}${rest}`;
+      }),
+      ...violations.map(({ promise, detail }) => `✖ ${promise}: ${detail}`),
+    ].join("\n");
+  return { violations, tell };
+}
