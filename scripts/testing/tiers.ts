@@ -18,7 +18,10 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
   [["verify"], ["package/guide.", "package/next/", "package/tracker.", "package/old-peers."]],
   // These take minutes to repeat, on more processes, what the other tests of their folders show.
   [["verify"], ["deploy/pods.", "processes/bucket-bank.", "proof/interfaces/newcomer-cli."]],
-  [["quick"], ["simulation/judges/", "simulation/regressions.", "simulation/seeds."]],
+  [
+    ["quick"],
+    ["simulation/judges/", "simulation/programs/", "simulation/regressions.", "simulation/seeds."],
+  ],
   [
     ["verify"],
     // `cli/state` tests the same commands with less data.

@@ -30,6 +30,15 @@ for (const script of ["simulate.ts", "mutants.ts"]) {
   });
 }
 
+test("simulate.ts refuses a build that it would not test", async () => {
+  const unbuilt = await run("simulate.ts", "--programs", "--build", "docs");
+  assert.equal(unbuilt.code, 2);
+  assert.match(unbuilt.output, /✖ --build takes a checkout in which npm run build has run/);
+  const unused = await run("simulate.ts", "--build", ".");
+  assert.equal(unused.code, 2);
+  assert.match(unused.output, /✖ --build needs --programs/);
+});
+
 test("mutants.ts refuses a name that does not exist, and lists those that do", async () => {
   const unknown = await run("mutants.ts", "unoin-of-copies");
   assert.equal(unknown.code, 2);

@@ -113,6 +113,7 @@ class JobWriter {
   readonly #opensAt: number | undefined;
   readonly #sources: readonly Source[];
   #tagCount = 0;
+  #ownLedgerCount = 0;
 
   constructor(dice: Dice, head: Head, desks: readonly string[]) {
     this.#dice = dice;
@@ -150,7 +151,7 @@ class JobWriter {
   #steps(desk: string, depth: number): Step[] {
     const dice = this.#dice;
     const simple = ["add", "add", "sleep", "start", "wait"] as const;
-    const nested = ["call", "call", "parallel", "parallel"] as const;
+    const nested = ["call", "call", "call", "parallel", "parallel", "fan", "fan"] as const;
     const catching = this.#isStraight
       ? (["twice"] as const)
       : (["try", "try", "try", "if", "if"] as const);
@@ -184,6 +185,8 @@ class JobWriter {
             ]),
           },
         ];
+      case "fan":
+        return [this.#fan()];
       case "if": {
         const tests = ["last % 2 === 0", `await run.isOpen(${this.#soon()})`];
         if (this.#sources.length > 0) tests.push("ctx.random() < 0.5");
@@ -201,6 +204,22 @@ class JobWriter {
     }
   }
 
+  /** Branches on keys of their own. Their first calls end in any order, and their second are slow. */
+  #fan(): Step {
+    const dice = this.#dice;
+    const value = this.#value();
+    const branch = (): Block => [
+      this.#add({
+        key: this.#ownLedger(),
+        how: "once",
+        value: undefined,
+        holdMs: dice.between(1, 20),
+      }),
+      this.#add({ key: this.#ownLedger(), how: "once", value, holdMs: dice.between(50, 300) }),
+    ];
+    return { type: "parallel", blocks: dice.several(3, 4, branch) };
+  }
+
   /** Calls that fail only by contention or a fault. None of them goes on beside the `catch`. */
   #risky(depth: number): Block {
     if (this.#desks.length === 0 || this.#dice.chance(0.4)) return [this.#add({ how: "once" })];
@@ -212,7 +231,7 @@ class JobWriter {
     return {
       type: "add",
       tag: this.#tag(),
-      key: this.#ledger(),
+      key: fixed.key ?? this.#ledger(),
       how: this.#isStraight ? "once" : dice.pick(["once", "once", "retry", "retry", "optional"]),
       value: this.#value(),
       holdMs: dice.chance(0.3) ? dice.between(1, 60) : undefined,
@@ -251,11 +270,14 @@ class JobWriter {
 
   #ledger(): string {
     const dice = this.#dice;
-    if (this.#ledgers.length === 0 || dice.chance(0.2))
-      return `${this.#head.name}-${this.#tagCount}`;
+    if (this.#ledgers.length === 0 || dice.chance(0.2)) return this.#ownLedger();
     const key = dice.pick(this.#ledgers);
     if (!this.#isStraight) this.#ledgers = this.#ledgers.filter((other) => other !== key);
     return key;
+  }
+
+  #ownLedger(): string {
+    return `${this.#head.name}-${++this.#ownLedgerCount}`;
   }
 
   #value(): Source | undefined {

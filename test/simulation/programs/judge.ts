@@ -47,7 +47,9 @@ export interface History {
   readonly replies: ReadonlyMap<string, readonly Claim[] | "failed" | "unknown">;
   /** The jobs of which a handler has failed, so that a later run may have been a retry. */
   readonly retried: ReadonlySet<string>;
-  /** The values of `ctx.callId` that ledgers have seen, by tag and then by the value passed. */
+  /** The jobs that the operator has retried. */
+  readonly redelivered: ReadonlySet<string>;
+  /** Each `ctx.callId` that a ledger has seen, as an outside service would. */
   readonly callIds: readonly {
     readonly tag: string;
     readonly value: Passed;
@@ -63,7 +65,13 @@ export function rootOf(tag: string): string {
 }
 
 export function judge(program: Program, history: History): Violation[] {
-  const works = program.jobs.flatMap((job) => [
+  // An operator's retry has a new `ctx.callId`, so the calls that pass it on are new ones.
+  const jobs = program.jobs.filter(
+    ({ name, steps }) =>
+      !history.redelivered.has(name) ||
+      !stepsIn(steps).some((step) => "value" in step && step.value === "ctx.callId"),
+  );
+  const works = jobs.flatMap((job) => [
     job,
     ...stepsIn(job.steps).flatMap((step) =>
       step.type === "start"
@@ -88,8 +96,9 @@ export function judge(program: Program, history: History): Violation[] {
 export function unfinished({ jobs, faults }: Program, effects: readonly Effect[]): string[] {
   const steps = jobs.flatMap((job) => stepsIn(job.steps));
   const isClosed = [...jobs, ...steps].some((one) => "opensAt" in one && one.opensAt !== undefined);
-  // Nobody repeats a client's call, so a fault, a refusal or a key that polls may end it.
-  const isCalm = faults.length === 0 && !isClosed;
+  // Nobody repeats a client's call, so a fault, a refusal, a key that polls or a circle of expiries may end it.
+  const expiring = jobs.filter(({ caller }) => caller === "onExpire");
+  const isCalm = faults.length === 0 && !isClosed && expiring.length < 2;
   const owed = jobs.filter(
     ({ caller }) => isCalm || (caller !== "client" && caller !== "transaction"),
   );
@@ -152,7 +161,10 @@ function* judgeReply({ name }: Job, { effects, replies }: History): Generator<Vi
     );
 }
 
-function* judgeIds({ name, steps }: Job, { callIds, retried }: History): Generator<Violation> {
+function* judgeIds(
+  { name, steps }: Job,
+  { callIds, retried, effects }: History,
+): Generator<Violation> {
   // In a loop, each attempt is a call of its own.
   const adds = stepsIn(steps).flatMap((step) =>
     step.type === "add" && step.how === "once" ? [step.tag] : [],
@@ -160,7 +172,11 @@ function* judgeIds({ name, steps }: Job, { callIds, retried }: History): Generat
   for (const tag of new Set(adds.filter((one) => rootOf(one) === name))) {
     const own = callIds.filter((call) => call.tag === tag);
     const ids = new Set(own.filter(({ value }) => value === own[0]!.value).map(({ id }) => id));
-    if (!retried.has(name) && ids.size > adds.filter((other) => other === tag).length)
+    const callCount = Math.max(
+      adds.filter((other) => other === tag).length,
+      effects.filter((effect) => effect.tag === tag).length,
+    );
+    if (!retried.has(name) && ids.size > callCount)
       yield broken("callId", `${tag} had ${ids.size} ids`);
     const twin = callIds.find((call) => call.tag !== tag && ids.has(call.id));
     if (twin) yield broken("callId", `${tag} had the id of ${twin.tag}`);

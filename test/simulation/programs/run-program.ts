@@ -37,6 +37,7 @@ class Stage implements World {
   readonly lines: string[] = [];
   readonly retried = new Set<string>();
   readonly callIds: World["callIds"] = [];
+  readonly #redelivered = new Set<string>();
   readonly #replies = new Map<string, readonly Claim[] | "failed" | "unknown">();
   /** The jobs in the order in which their runs began. */
   readonly #begun: Job[] = [];
@@ -79,7 +80,13 @@ class Stage implements World {
     this.end();
     await Promise.all([...callers, operator]);
     const { retried, callIds } = this;
-    return { ...(await this.#read({ pings: true })), replies: this.#replies, retried, callIds };
+    return {
+      ...(await this.#read({ pings: true })),
+      replies: this.#replies,
+      redelivered: this.#redelivered,
+      retried,
+      callIds,
+    };
   }
 
   /** Makes the clients and the operator stop retrying. */
@@ -126,7 +133,10 @@ class Stage implements World {
       const nodes = this.#cluster.nodes.filter(({ isRunning }) => isRunning);
       const retries = nodes.flatMap((node) =>
         node.failedSends().map(({ sender, id, input, code }) => {
-          this.trace(`the operator retries ${JSON.stringify(input)} of ${sender}, after ${code}`);
+          // `onExpire` has no input, but its key is named after its job.
+          const name = (input as { tag?: string } | undefined)?.tag ?? sender.split("-").at(-1)!;
+          this.#redelivered.add(name);
+          this.trace(`the operator retries ${name} of ${sender}, after ${code}`);
           const retry = node.redeliver(sender, id);
           // The node may crash before it answers.
           return Promise.race([retry.catch(() => undefined), this.#cluster.advance(retryMs)]);

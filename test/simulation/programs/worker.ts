@@ -11,6 +11,8 @@ import { shrink } from "./shrink.ts";
 import { sourceOf } from "./source.ts";
 
 const [build = "", story] = process.argv.slice(2);
+/** Work that is stuck repeats itself, so a shrunk story leaves out the middle of a longer trace. */
+const traceLinesMax = 300;
 const loading = load();
 /** Rejections that nobody handles belong to the program that runs. */
 const problems: unknown[] = [];
@@ -35,9 +37,20 @@ async function runSeed({ seed, isReadable }: SeedRequest): Promise<ProgramOutcom
   const [first] = violations;
   if (first === undefined || story === "whole") return { seed, violations, story: tell() };
   const smallest = await shrink(program, async (smaller) =>
-    (await attempt(smaller)).violations.some(({ promise }) => promise === first.promise),
+    (await attempt(smaller)).violations.some((other) => subjectOf(other) === subjectOf(first)),
   );
   return { seed, violations, story: (await attempt(smallest)).tell() };
+}
+
+function shortened(trace: readonly string[]): readonly string[] {
+  const extraCount = trace.length - traceLinesMax;
+  if (story === "whole" || extraCount <= 0) return trace;
+  return trace.toSpliced(traceLinesMax - 50, extraCount, `… ${extraCount} lines are left out …`);
+}
+
+/** The promise that is broken, and the work or key with which its detail begins. */
+function subjectOf({ promise, detail }: Violation): string {
+  return `${promise} ${detail.split(/[ .]/)[0]!}`;
 }
 
 async function attempt(program: Program): Promise<{ violations: Violation[]; tell: () => string }> {
@@ -51,7 +64,7 @@ async function attempt(program: Program): Promise<{ violations: Violation[]; tel
     [
       sourceOf(program),
       "\nWhat happened, in virtual milliseconds (#n numbers the runs of handlers):",
-      ...(run?.trace ?? []),
+      ...shortened(run?.trace ?? []),
       "\nEffects:",
       ...(run?.history.effects ?? []).map(({ key, place, amount, tag, value, report }) => {
         const claims = report?.map((claim) => claim.tag + (claim.isUnknown ? "?" : "")).join(" ");
