@@ -48,9 +48,9 @@ function shortened(trace: readonly string[]): readonly string[] {
   return trace.toSpliced(traceLinesMax - 50, extraCount, `… ${extraCount} lines are left out …`);
 }
 
-/** The promise that is broken, and the work or key with which its detail begins. */
+/** The promise that is broken, and the effect, work or key with which its detail begins. */
 function subjectOf({ promise, detail }: Violation): string {
-  return `${promise} ${detail.split(/[ .]/)[0]!}`;
+  return `${promise} ${detail.split(" ")[0]!}`;
 }
 
 async function attempt(program: Program): Promise<{ violations: Violation[]; tell: () => string }> {
