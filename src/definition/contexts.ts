@@ -33,12 +33,12 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   readonly trace: Trace;
   /**
    * Returns the cluster's time in milliseconds since the epoch. It never goes backwards within a run.
-   * A handler that runs again gets the times that it had read before it last called another handler.
+   * A handler that runs again gets the times that it had read before its last effect on another key.
    */
   readonly now: () => number;
   /**
    * Returns a uniform random number in [0, 1). A handler that runs again gets the same numbers, if it
-   * had called another handler with them. In a test cluster they are determined by the seed.
+   * has changed another key since. In a test cluster they are determined by the seed.
    */
   readonly random: () => number;
   /**
