@@ -98,7 +98,7 @@ test("an ask carries its chain, age, protection and the time that is left", asyn
   assert.ok(ask !== undefined);
   assert.deepEqual(ask.metadata.chain, ["shop/a"]);
   const { caller, number, path } = ask.metadata;
-  assert.deepEqual([caller, number, parseAskPath(path).position], ["c", 4, "3.1"]);
+  assert.deepEqual([caller, number, parseAskPath(path).repeat], ["c", 4, 1]);
   assert.deepEqual([ask.settled, ask.metadata.endsAt], [2, 9]);
   assert.ok(ask.metadata.ageTime > 0);
   assert.equal(ask.metadata.ageId, "c:4");

@@ -9,8 +9,8 @@ import {
   followsDraw,
   handlerOf,
   idOfStep,
+  labelOf,
   mayStand,
-  targetOf,
   type Opening,
   type Retry,
   type Script,
@@ -96,11 +96,10 @@ function retryOf(
 ): Retry {
   const before = journal.opening.retry;
   const made = madeCalls(journal).filter(({ key }) => !undone.has(key));
-  const succeeded = new Set(
-    made.flatMap((step) => (step.effect === "certain" ? targetOf(step) : [])),
-  );
+  const succeeded = new Set(made.filter(({ effect }) => effect === "certain").map(labelOf));
+  // A retry is given the call that has succeeded, and so never gets to the tries before it.
   const isExpected = (step: Step): boolean =>
-    step.madeAt < failedAt && (step.effect === "certain" || !succeeded.has(targetOf(step)));
+    step.madeAt < failedAt && (step.effect === "certain" || !succeeded.has(labelOf(step)));
   const unmade = unmadeCalls(journal);
   const wasOther = new Set(before?.others.map(idOfStep));
   const carried = unmade.filter((step) => !wasOther.has(idOfStep(step)));

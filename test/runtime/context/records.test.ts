@@ -1,0 +1,86 @@
+/** What reruns cost in commits and records, and how a late attempt is kept out. */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { pathOf } from "../../../src/runtime/turns/ask-path.ts";
+import { openStage } from "../turns/stage.ts";
+import { TurnStage } from "../../support/turn-stage.ts";
+
+const define = defineFunction.with({ strict: true, deadlineMs: 2_000 });
+const lock = define({
+  state: { isFree: crdt.register(false), count: crdt.counter() },
+  handlers: {
+    add: (ctx) => ctx.state.count.add(1),
+    free: (ctx) => ctx.state.isFree.set(true),
+    take(ctx) {
+      if (ctx.state.isFree.value) ctx.state.count.add(1);
+      return ctx.state.isFree.value;
+    },
+  },
+});
+const job = define({
+  state: { count: crdt.counter() },
+  handlers: {
+    plain: (ctx) => ctx.state.count.add(1),
+    async nested(ctx) {
+      for (const key of ["a", "b"]) await ctx.get(lock, key).add();
+    },
+    async asksFirst(ctx) {
+      await ctx.get(lock, "a").take();
+      await ctx.get(lock, "b").add();
+    },
+    async poll(ctx) {
+      while (!(await ctx.get(lock, "a").take())) await ctx.sleep(200);
+    },
+    later: (ctx, handler: "nested" | "poll"): void => void ctx.schedule(handler, { inMs: 0 }),
+  },
+});
+
+async function open(t: TestContext) {
+  const stage = await openStage(t, { lock, job }, { ids: ["a"] });
+  const { store } = stage.leaderOf("job/j").parts.turnServices;
+  const commit = t.mock.method(store, "commit");
+  const commitsOf = async (call: () => Promise<unknown>): Promise<number> => {
+    commit.mock.resetCalls();
+    await stage.done(call());
+    await stage.time.sleep(1_000);
+    return commit.mock.callCount();
+  };
+  return { ...stage, commitsOf, handle: stage.client.get("job", "j") };
+}
+
+test("calls that come one after another cost one commit each", async (t) => {
+  const { commitsOf, handle } = await open(t);
+  assert.equal(await commitsOf(() => handle.plain()), 1);
+  assert.equal(await commitsOf(() => handle.nested()), 3);
+  assert.equal(await commitsOf(() => handle.asksFirst()), 3);
+  assert.equal(await commitsOf(() => handle.later("nested")), 4);
+});
+
+test("a timer that polls for an hour keeps few records, and none for long once it has ended", async (t) => {
+  const { handle, client, done, time, recordsOf } = await open(t);
+  await done(handle.later("poll"));
+  await time.sleep(3_600_000);
+  assert.ok(recordsOf("job/j").length < 40, `${recordsOf("job/j").length} records`);
+  await done(client.get("lock", "a").free());
+  await time.sleep(600_000);
+  assert.deepEqual([...recordsOf("job/j"), ...recordsOf("lock/a")], []);
+});
+
+test("an attempt that arrives after its call was answered with no does not take effect", () => {
+  const s = new TurnStage({ lock });
+  const take = (runAt: number, retry: boolean) => {
+    const place = { position: "-", parent: "", digest: "d", repeat: 1, ordinal: 1, rank: 1 };
+    const path = pathOf({ ...place, runAt });
+    return s.call("lock/a take", undefined, {
+      caller: "c",
+      number: 1,
+      path,
+      chain: ["job/j"],
+      retry,
+    }).end;
+  };
+  assert.equal(take(20, true), "false");
+  s.call("lock/a free");
+  assert.deepEqual([take(10, false), take(20, false), take(30, false)], ["false", "false", "true"]);
+});

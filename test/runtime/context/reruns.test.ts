@@ -1,0 +1,87 @@
+/** Up to its last effect, a second run observes what the first run observed. After that it runs live. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LatticeError } from "../../../src/entry/main.ts";
+import { account, callIds, openShop, type Context } from "./shop.ts";
+
+const minuteMs = 60_000;
+
+test("an error that an effect has followed is replayed, and the answer after that is not", async (t) => {
+  const seen: unknown[] = [];
+  const shop = await openShop(
+    t,
+    async (ctx) => {
+      const error: unknown = await ctx
+        .get(account, "a")
+        .add(1)
+        .catch((thrown: unknown) => thrown);
+      await ctx.get(account, "b").add(1);
+      const isTaken = await ctx.get(account, "a").take();
+      seen.push([error instanceof LatticeError && [error.reason, error.data], isTaken]);
+      if (!isTaken) await ctx.sleep(minuteMs);
+    },
+    3,
+  );
+  await shop.close("a");
+  await shop.run("timer");
+  await shop.close("a", false);
+  shop.cluster.crash(shop.cluster.primaryOf("order", "o"));
+  await shop.cluster.advance(20_000);
+  const refusal = ["closed", { key: "a" }];
+  assert.deepEqual(seen, [
+    [refusal, false],
+    [refusal, true],
+  ]);
+  assert.deepEqual(await shop.entries("b"), [1]);
+});
+
+test("work that needs several deadlines ends, because its sleeps are replayed at once", async (t) => {
+  const shop = await openShop(t, async (ctx) => {
+    for (let count = 0; count < 20; count++) {
+      await ctx.sleep(900);
+      await ctx.get(account, "a").add(count);
+    }
+  });
+  await shop.run("timer");
+  await shop.cluster.advance(minuteMs);
+  assert.deepEqual(await shop.entries("a"), [...Array(20).keys()]);
+});
+
+test("work that only ever replays fails, and work that waits for a service does not", async (t) => {
+  for (const isHanging of [false, true]) {
+    const shop = await openShop(t, async (ctx) => {
+      for (let count = 0; count < 20; count++) {
+        await shop.cluster.time.sleep(isHanging && count === 1 ? minuteMs : 700);
+        await ctx.get(account, "a").add(count);
+      }
+    });
+    await shop.run("send");
+    await shop.cluster.advance(3 * minuteMs);
+    const messages = shop.failedSends().map(({ message }) => message);
+    assert.match(messages.join(), isHanging ? /^$/ : /5 runs in a row.*raise the function's deadl/);
+  }
+});
+
+test("a callee's id and a timer's do not depend on how many queries came before", async (t) => {
+  const timerIds: string[] = [];
+  const shop = await openShop(t, async (ctx: Context) => {
+    for (const _ of timerIds) await ctx.get(account, "a").entries();
+    timerIds.push(ctx.schedule("work", { inMs: minuteMs }));
+    await ctx.get(account, "a").add(1);
+  });
+  await shop.close("a");
+  await shop.run("idempotency key");
+  await shop.retry("idempotency key");
+  assert.deepEqual([callIds.length, new Set(callIds).size], [2, 1]);
+  assert.deepEqual([timerIds.length, new Set(timerIds).size], [2, 1]);
+});
+
+test("an idempotency key that is used again does not replace the first call's timer", async (t) => {
+  const shop = await openShop(t, (ctx) =>
+    Promise.resolve(ctx.schedule("work", { inMs: 600 * minuteMs })),
+  );
+  await shop.run("idempotency key");
+  await shop.cluster.skip(60 * minuteMs);
+  await shop.run("idempotency key");
+  assert.equal(new Set(await shop.results()).size, 2);
+});
