@@ -149,6 +149,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     // Another call of this transaction holds the key, and awaits calls of its own. If one of those
     // needs a key that this call's callers hold, both would wait forever.
     if (key.user?.isCalling === true) this.#branch!.giveWay("entangled");
+    // A coordinator on this node ends the attempt at once, and its locks with it.
+    if (this.#branch!.isDropped) throw locksLost();
     this.#keys.push(key);
     this.#awaitedCount += 1;
     return key.enter(this, mode, () => this.#goOn());
