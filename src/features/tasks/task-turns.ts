@@ -15,6 +15,7 @@ import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { isFinal } from "../../runtime/outbox/redelivery.ts";
+import { ageSince, type Age } from "../../runtime/turns/age.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import type { Trigger } from "../../runtime/turns/turn-request.ts";
@@ -29,7 +30,14 @@ import { noteObstacle } from "./obstacles.ts";
 import { endOrRewind, retire } from "./retry.ts";
 import { errorOf, plainError } from "./step-errors.ts";
 import { withHistory } from "./step-history.ts";
-import { decoded, isOutcome, StoredTask, type Outcome, type StepRecord } from "./stored-task.ts";
+import {
+  decoded,
+  isOutcome,
+  StoredTask,
+  taskRecordsOf,
+  type Outcome,
+  type StepRecord,
+} from "./stored-task.ts";
 
 export const taskRecordsOperation = "(journal)";
 
@@ -68,6 +76,7 @@ interface TaskTurn {
   readonly input: Uint8Array;
   readonly principal: string;
   readonly trigger: TaskTrigger;
+  readonly age?: Age | undefined;
 }
 
 export class TaskTurns {
@@ -146,7 +155,14 @@ export class TaskTurns {
     let outcome: Outcome | undefined;
     let failure: TaskError | undefined;
     try {
-      const result = await this.#run(entity, { operation: handler, input, principal, trigger });
+      const age = this.#ageOfRetry(entity, token, name);
+      const result = await this.#run(entity, {
+        operation: handler,
+        input,
+        principal,
+        trigger,
+        age,
+      });
       if (recorded !== undefined) return recorded;
       outcome = { state: "done", result: result.slice() };
     } catch (error) {
@@ -189,12 +205,22 @@ export class TaskTurns {
       retire(this.#runtime, draft, task, "handled");
     };
     const input = this.#runtime.values.encode(end as unknown as Value);
-    await this.#run(entity, { operation: start.onEnd, input, principal: start.principal, trigger });
+    const { onEnd: operation, principal } = start;
+    const age = this.#ageOfRetry(entity, token, "");
+    await this.#run(entity, { operation, input, principal, trigger, age });
+  }
+
+  /** Once a task has met an obstacle, its handlers are as old as the task, so that they cannot starve. */
+  #ageOfRetry(name: EntityName, token: string, step: string): Age | undefined {
+    const { partitions, clusterNow } = this.#runtime;
+    const entity = partitions.replica(partitions.partitionOf(name))?.awakeEntity(name);
+    const task = entity && StoredTask.find(taskRecordsOf(entity, clusterNow()), token);
+    return task?.obstacle && ageSince(task.start.at, `${name} ${token} ${step}`);
   }
 
   #run(
     entity: EntityName,
-    { operation, input, principal, trigger }: TaskTurn,
+    { operation, input, principal, trigger, age }: TaskTurn,
   ): Promise<Uint8Array> {
     const { turns, addresses } = this.#runtime;
     return new Promise((resolve, reject) => {
@@ -205,7 +231,7 @@ export class TaskTurns {
         input,
         trigger,
         address,
-        metadata,
+        metadata: age === undefined ? metadata : { ...metadata, ...age },
         settle: (outcome) => {
           if (outcome.type === "ok") resolve(outcome.value);
           else reject(ownTurnError(outcome));

@@ -14,7 +14,7 @@ import { isCutShort } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { Confirmation } from "../../runtime/turns/ports.ts";
+import type { Confirmation, Finding, Probe } from "../../runtime/turns/ports.ts";
 import { answerMarginMs } from "../../runtime/turns/shedding.ts";
 import type { RootPart } from "../../runtime/turns/transaction-part.ts";
 import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
@@ -165,6 +165,12 @@ export class Attempt implements RootPart, CallingPart {
       else runtime.turns.restart(turn, (next) => this.#successor(next, conflict === "entangled"));
     });
     return false;
+  }
+
+  /** Passes on a probe that has met one of the attempt's locks, unless those are about to end. */
+  follow(probe: Probe): Finding | Promise<Finding> {
+    if (this.#isGivingWay || this.#phase !== "calling") return null;
+    return this.#host.runtime.turns.circles.followOnce(this.#turn, probe);
   }
 
   #successor(turn: Turn, isEntangled: boolean): Attempt {

@@ -3,9 +3,12 @@ import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
+import { probeTimeoutMs } from "../../runtime/calls/remote-probes.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import { lockProbesProtocol } from "../../runtime/turns/circles.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { Contender } from "../../runtime/turns/transaction-part.ts";
+import type { Finding, Probe } from "../../runtime/turns/ports.ts";
+import type { LockOwner } from "../../runtime/turns/transaction-part.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { locksLost } from "./failures.ts";
 import type { Intents } from "./intents.ts";
@@ -13,6 +16,7 @@ import { betweenTurns, confirmedStep, openLed, safeAcks } from "./led-keys.ts";
 import { LockedKey } from "./locked-key.ts";
 import {
   conflictRequest,
+  followRequest,
   type BranchName,
   type Conflict,
   type Preparation,
@@ -29,7 +33,7 @@ export interface BranchHost {
 /** A branch is dropped if its coordinator does not answer within this time. That is always safe. */
 const coordinatorTimeoutMs = 5_000;
 
-export class Branch implements Contender {
+export class Branch implements LockOwner {
   readonly rank: Ticket;
   readonly name: BranchName;
   /** The locked keys, except those that have an intent. */
@@ -91,6 +95,17 @@ export class Branch implements Contender {
       .ask(coordinator, conflictRequest, [id, conflict], { timeoutMs: coordinatorTimeoutMs })
       .catch(() => false);
     if (!isRunning) betweenTurns(runtime, () => this.drop());
+  }
+
+  /** Passes a probe for deadlocks on to the attempt's root, which knows all its open calls. */
+  async follow(probe: Probe): Promise<Finding> {
+    const { self, format, requests } = this.#host.runtime;
+    const { coordinator, id } = this.rank;
+    if (coordinator !== self && !format.speaks(coordinator, lockProbesProtocol)) return "unknown";
+    const finding = await requests
+      .ask(coordinator, followRequest, [id, probe], { timeoutMs: probeTimeoutMs })
+      .catch((): Finding => "unknown");
+    return this.isDropped ? null : finding;
   }
 
   async undo(path: string): Promise<boolean> {

@@ -33,6 +33,10 @@ export const transactionsFeature: Feature = (runtime) => {
         ({ input: [attempt, conflict] }) =>
           coordinator.running.get(attempt)?.giveWay(conflict) ?? false,
       ),
+      ...answering(
+        messages.followRequest,
+        ({ input: [attempt, probe] }) => coordinator.running.get(attempt)?.follow(probe) ?? null,
+      ),
     },
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;

@@ -5,7 +5,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
-import type { Contender, Lock, LockMode } from "../../runtime/turns/transaction-part.ts";
+import type { Lock, LockMode, LockOwner } from "../../runtime/turns/transaction-part.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Entity } from "../../state/entity.ts";
 import { locksLost, tooManyWaiting } from "./failures.ts";
@@ -40,7 +40,7 @@ export class LockedKey implements Lock {
   readonly address: EntityAddress;
   /** The term in which the lock counts. */
   readonly leadership: object;
-  owner: Contender | undefined;
+  owner: LockOwner | undefined;
   mode: LockMode = "none";
   wanted: LockMode = "none";
   /** The incarnation of the state that the first call found, or -1 before that. */
@@ -58,7 +58,7 @@ export class LockedKey implements Lock {
   #shown: Entity | undefined = undefined;
   #shownCount = 0;
 
-  constructor(runtime: Runtime, address: EntityAddress, leadership: object, owner?: Contender) {
+  constructor(runtime: Runtime, address: EntityAddress, leadership: object, owner?: LockOwner) {
     const { registry } = runtime;
     this.#runtime = runtime;
     this.address = address;

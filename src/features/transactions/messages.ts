@@ -3,7 +3,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { EntityName, NodeId } from "../../model/ids.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
 import type { RequestName } from "../../runtime/operations.ts";
-import type { AskRequest } from "../../runtime/turns/ports.ts";
+import type { AskRequest, Finding, Probe } from "../../runtime/turns/ports.ts";
 import type { Rank } from "../../runtime/turns/transaction-part.ts";
 
 /** What every call within a transaction knows about its attempt. */
@@ -76,6 +76,8 @@ export const abortRequest: RequestName<string, null> = "(tx-abort)";
 /** Returns whether the attempt is still running afterwards. */
 export const conflictRequest: RequestName<readonly [attempt: string, Conflict], boolean> =
   "(tx-conflict)";
+/** Has a coordinator pass a probe for deadlocks along the open calls of an attempt. Since protocol 15. */
+export const followRequest: RequestName<readonly [attempt: string, Probe], Finding> = "(tx-follow)";
 
 export const callOperation = "(tx-call)";
 /** Makes a key apply the intent of an attempt. */

@@ -7,11 +7,7 @@ import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { firstFinding } from "../../runtime/turns/circles.ts";
 import type { Ask, Finding, Probe, TurnOutcome } from "../../runtime/turns/ports.ts";
-import {
-  keysAwaitedBy,
-  type CalledPart,
-  type LockMode,
-} from "../../runtime/turns/transaction-part.ts";
+import type { CalledPart, LockMode } from "../../runtime/turns/transaction-part.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { ownTurn } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -289,7 +285,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
 
   follow(probe: Probe): Promise<Finding> {
     const { circles } = this.#services.runtime.turns;
-    const waits = keysAwaitedBy(this.#keys).map((name) => circles.followHolder(name, probe));
+    const waits = this.#keys.map((key) => circles.followLock(key, probe));
     return firstFinding([...waits, this.#turn?.follow(probe) ?? null]);
   }
 

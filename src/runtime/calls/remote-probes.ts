@@ -9,7 +9,7 @@ const followRequest: RequestName<readonly [sender: NodeId, id: number, Probe], F
   "(follow-call)";
 
 /** A node that has not answered after this time counts as unable to. */
-const timeoutMs = 2_000;
+export const probeTimeoutMs = 2_000;
 
 export interface ProbeSender {
   readonly self: NodeId;
@@ -21,7 +21,7 @@ export async function sendProbe(
   { node, id }: { readonly node: NodeId; readonly id: number },
   probe: Probe,
 ): Promise<Finding> {
-  const asked = requests.ask(node, followRequest, [self, id, probe], { timeoutMs });
+  const asked = requests.ask(node, followRequest, [self, id, probe], { timeoutMs: probeTimeoutMs });
   return asked.catch(() => "unknown");
 }
 

@@ -1,22 +1,27 @@
 /**
- * Finds and ends deadlocks among plain handlers, by chasing edges (Chandy, Misra, Haas 1983).
+ * Finds and ends the deadlocks of plain handlers, by chasing edges (Chandy, Misra, Haas 1983).
  *
  * In a circle, the youngest chain holds a key that an older one waits for. Such a key sends a *probe*
  * along its holder's open calls. Where one waits for another key, the probe goes on to that key's holder,
  * unless the waiting call is younger still: so a long line of waits costs few steps. If the probe comes
  * back, or meets a node that cannot answer, the youngest chain's waiting call is aborted.
  *
- * A probe stops at a key that only locks hold, because no wait for those lasts (`key-locks.ts`).
+ * Where locks hold a key, the probe goes on to the roots of their transactions. Such a key sends no probe
+ * itself, because a younger transaction gives way at once (`key-locks.ts`).
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
 import { isYounger, type Age } from "./age.ts";
 import type { EntityQueue } from "./entity-queue.ts";
 import type { Finding, Probe } from "./ports.ts";
+import type { Lock } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
 
 /** The wait before a key's first probe. It doubles up to `max` for as long as nothing changes. */
 const waitMs = { first: 5, max: 320 } as const;
+
+/** The first protocol version whose nodes pass probes through locks. */
+export const lockProbesProtocol = 15;
 
 /** What the probes need from `Turns`. */
 interface Host {
@@ -45,7 +50,7 @@ export class Circles {
     this.#host = host;
   }
 
-  /** Is told that a nested call has begun to wait in a queue, or that its holder has begun to call. */
+  /** Is told that a nested call or a lock has begun to wait for a key, or that its holder has begun to call. */
   watch(queue: EntityQueue): void {
     if (!mayDeadlock(queue)) return;
     const watch = this.#watches.get(queue);
@@ -77,7 +82,7 @@ export class Circles {
   }
 
   async #probe(queue: EntityQueue, holder: Turn): Promise<void> {
-    const waiting = [queue.oldestNested, oldestNestedLock(queue)];
+    const waiting = [queue.oldestNested, oldestLock(queue)];
     if (waiting.every((age) => age === undefined || isYounger(age, holder))) return;
     const { ageTime, ageId } = holder;
     const probe = { origin: queue.name, round: ++this.#round, age: { ageTime, ageId } };
@@ -91,7 +96,7 @@ export class Circles {
     if (turn.isQueued && turn.isNested) return this.#followWait(turn, probe);
     if (turn.isRevoked) return null;
     return firstFinding([
-      ...turn.awaitedKeys.map((name) => this.followHolder(name, probe)),
+      ...turn.awaitedLocks.map((lock) => this.followLock(lock, probe)),
       ...turn.openCalls.map((call) => call.follow?.(probe) ?? null),
     ]);
   }
@@ -105,18 +110,35 @@ export class Circles {
     return null;
   }
 
-  /** Passes a probe on to the turn that holds a key, unless it has been there. */
+  /** Passes a probe on to the holders of a key, if a lock waits for them. */
+  async followLock(lock: Lock, probe: Probe): Promise<Finding> {
+    const { owner } = lock;
+    if (owner === undefined || !isWaiting(lock) || isYounger(owner.rank, probe.age)) return null;
+    const finding = await this.followHolder(lock.address.name, probe);
+    if (finding === null || isYounger(probe.age, owner.rank)) return finding;
+    if (isWaiting(lock)) owner.giveWay("die");
+    return null;
+  }
+
+  /** Passes a probe on to the turn or the transactions that hold a key. */
   async followHolder(name: EntityName, probe: Probe): Promise<Finding> {
     // A long line on one node must not fill the stack.
     await Promise.resolve();
-    const holder = this.#host.queueOf(name)?.running;
-    if (holder === undefined) return null;
-    const { origin, round } = probe;
+    const queue = this.#host.queueOf(name);
+    const holder = queue?.running;
+    if (name === probe.origin)
+      return holder && this.#passedBy(holder).get(name) === probe.round ? "circle" : null;
+    if (holder !== undefined) return this.followOnce(holder, probe);
+    const owners = queue?.locks?.held.flatMap(({ owner }) => owner ?? []) ?? [];
+    const older = owners.filter(({ rank }) => !isYounger(rank, probe.age));
+    return firstFinding(older.map((owner) => owner.follow(probe)));
+  }
+
+  /** Passes a probe on to all that the holder of some key waits for, unless it has been there. */
+  followOnce(holder: Turn, probe: Probe): Finding | Promise<Finding> {
     const passed = this.#passedBy(holder);
-    const hasPassed = passed.get(origin) === round;
-    if (name === origin) return hasPassed ? "circle" : null;
-    if (hasPassed) return null;
-    passed.set(origin, round);
+    if (passed.get(probe.origin) === probe.round) return null;
+    passed.set(probe.origin, probe.round);
     return this.follow(holder, probe);
   }
 
@@ -129,12 +151,16 @@ export class Circles {
 
 function mayDeadlock(queue: EntityQueue): boolean {
   if (queue.running?.isAsking !== true) return false;
-  return queue.hasNested || oldestNestedLock(queue) !== undefined;
+  return queue.hasNested || oldestLock(queue) !== undefined;
 }
 
-/** The oldest chain that holds other keys while it waits for a lock on this one. */
-function oldestNestedLock({ locks }: EntityQueue): Age | undefined {
-  return locks?.wanted.find(({ owner }) => owner!.rank.isNested)?.owner!.rank;
+/** The age of the oldest chain that waits for a lock on a key. */
+function oldestLock({ locks }: EntityQueue): Age | undefined {
+  return locks?.wanted[0]?.owner!.rank;
+}
+
+function isWaiting({ mode, wanted }: Lock): boolean {
+  return mode !== wanted && mode !== "exclusive";
 }
 
 /** Combines what a probe has found on several ways. The next probe finds any further circle. */

@@ -2,6 +2,7 @@
  * The turns that wait for one entity, in order of arrival. A nested call waits like any other, and
  * `circles.ts` ends the waits that are deadlocks.
  */
+import { expireOperation } from "../../definition/expiry.ts";
 import { assert } from "../../model/assert.ts";
 import { bisect } from "../../model/bisect.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -69,10 +70,10 @@ export class EntityQueue {
     return this.locks?.wanted.some(({ keepsPlace }) => keepsPlace) === true;
   }
 
-  /** The turn that runs next. A call that has given way lets only nested calls go first. */
+  /** The turn that runs next. A call that has given way lets only nested calls go first, and an `onExpire` none. */
   get first(): Turn | undefined {
     const turn = this.#all.first();
-    if (this.#nested.count === 0) return turn;
+    if (this.#nested.count === 0 || isExpiry(turn!)) return turn;
     const isOvertaken = this.hasGivenWay || turn?.part !== undefined || this.hasKeptPlace;
     return isOvertaken && turn?.operation.isUrgent !== true ? this.#nested.first() : turn;
   }
@@ -141,6 +142,11 @@ export class EntityQueue {
   #countUpTo(age: Age): number {
     return bisect(this.#byAge, (turn) => isYounger(turn, age));
   }
+}
+
+/** Whether a turn runs `onExpire`, which comes before any call that waits for its key. */
+export function isExpiry({ operation }: Turn): boolean {
+  return operation.name === expireOperation;
 }
 
 /**

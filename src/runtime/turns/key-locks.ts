@@ -2,16 +2,18 @@
  * The locks that transactions hold on keys, beside the turns that wait in those keys' queues.
  *
  * Transactions follow wound–wait (Rosenkrantz, Stearns, Lewis 1978): they always wait, oldest first,
- * and a younger holder gives way. Plain handlers cannot be undone, so where their calls meet a
- * transaction they follow wait–die, and so do the transactions that they call. No plain handler
- * therefore waits long for a transaction, and in any deadlock the youngest chain waits for a plain
- * handler, in that key's queue. `circles.ts` ends those.
+ * and a holder gives way to an older transaction or nested call. Plain handlers cannot be undone, so
+ * they give way to nobody. In any deadlock, the youngest chain therefore holds a key by a plain handler,
+ * and `circles.ts` ends those.
+ *
+ * The probes of 0.7.0 stop at locks. While such a node is linked, a nested call therefore follows wait–die
+ * where it meets a transaction, and so does a transaction that a plain handler has called.
  */
 import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import { isYounger, type Age } from "./age.ts";
-import { EntityQueue } from "./entity-queue.ts";
+import { EntityQueue, isExpiry } from "./entity-queue.ts";
 import { allowedOf, KeyShedding } from "./key-shedding.ts";
 import type { Contender, Lock, Rank } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
@@ -24,6 +26,8 @@ interface Queues {
   now(): number;
   /** Whether to check the invariants that cost a pass over a key's locks. */
   readonly checksAll: boolean;
+  /** Whether every node passes probes through locks. */
+  areLocksProbed(): boolean;
   /** Fails a nested call that must not wait. */
   refuse(turn: Turn): void;
   /** Looks out for a deadlock at a key that a lock has begun to wait for. */
@@ -32,7 +36,13 @@ interface Queues {
   release(queue: EntityQueue, functionName: string): void;
 }
 
+interface Dying {
+  readonly refused: readonly Turn[];
+  readonly dying: readonly Lock[];
+}
+
 const noLocks = { held: [], wanted: [] };
+const nobody: Dying = { refused: [], dying: [] };
 
 export class KeyLocks {
   readonly #queues: Queues;
@@ -54,7 +64,7 @@ export class KeyLocks {
     this.review(queue);
     if (queue.locks?.wanted[0] === undefined) return;
     queue.locks.shedding ??= new KeyShedding();
-    if (rank.isNested) this.#queues.watch(queue);
+    this.#queues.watch(queue);
   }
 
   /** Adds the lock of an intent that an earlier primary has stored. */
@@ -86,7 +96,7 @@ export class KeyLocks {
     return this.#queues.all.get(name)?.locks?.wanted.length ?? 0;
   }
 
-  /** Grants what can be granted, and ends every wait that could become a deadlock. */
+  /** Grants what can be granted, and asks the holders that must give way to do so. */
   review(queue: EntityQueue): void {
     if (queue.locks === undefined && queue.running?.part === undefined) return;
     for (let lock = this.#grant(queue); lock !== undefined; lock = this.#grant(queue))
@@ -97,14 +107,11 @@ export class KeyLocks {
   }
 
   #endConflicts(queue: EntityQueue, held: readonly Lock[], wanted: readonly Lock[]): void {
-    const holders = held.flatMap(({ owner }) => owner ?? []);
-    const refused = holders.flatMap(({ rank }) => queue.takeYounger(rank));
-    const dying = this.#dying(queue, holders, wanted);
+    const holders: Contender[] = held.flatMap(({ owner }) => owner ?? []);
+    const { refused, dying } = this.#takeDying(queue, holders, wanted);
     const { running } = queue;
-    if (running?.part?.isRoot === true) {
-      holders.push(running.part);
-      if (running.isAsking) refused.push(...queue.takeYounger(running));
-    }
+    // Whoever took the key from an `onExpire` would have to run that first.
+    if (running?.part?.isRoot === true && !isExpiry(running)) holders.push(running.part);
     const oldest = wanted[0]?.owner!.rank;
     const wounded = holders.filter(
       ({ rank }) => (oldest !== undefined && precedes(oldest, rank)) || isOutranked(rank, queue),
@@ -116,12 +123,17 @@ export class KeyLocks {
     for (const holder of wounded) holder.giveWay(isContest ? "die" : "wound");
   }
 
-  /** The waiting locks that keep to wait–die, and are younger than a holder. */
-  #dying({ running }: EntityQueue, holders: Contender[], wanted: readonly Lock[]): Lock[] {
+  /** Returns the nested calls and locks that wait–die ends, and takes the calls out of the queue. */
+  #takeDying(queue: EntityQueue, holders: readonly Contender[], wanted: readonly Lock[]): Dying {
     const nested = wanted.filter(({ owner }) => owner!.rank.isNested);
-    if (nested.length === 0) return nested;
+    if ((nested.length === 0 && !queue.hasNested) || this.#queues.areLocksProbed()) return nobody;
+    const { running } = queue;
+    const refused = holders.flatMap(({ rank }) => queue.takeYounger(rank));
+    if (running?.part?.isRoot === true && running.isAsking)
+      refused.push(...queue.takeYounger(running));
     const ages = running ? [this.#queues.ageOf(running)] : holders.map(({ rank }) => rank);
-    return nested.filter(({ owner }) => ages.some((age) => isYounger(owner!.rank, age)));
+    const dying = nested.filter(({ owner }) => ages.some((age) => isYounger(owner!.rank, age)));
+    return { refused, dying };
   }
 
   /** Refuses the locks that come too late, and returns the next one that can be granted, if any. */

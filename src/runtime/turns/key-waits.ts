@@ -3,18 +3,22 @@
  * locks that key and its own, and runs again once it has both. If it meets another, it adds that one.
  *
  * The locks follow wound–wait like those of a transaction (`key-locks.ts`), so nothing deadlocks or
- * starves. But nothing has been done under them, so to give way is only to line up again. A nested
- * call keeps to wait–die, because its callers hold keys.
+ * starves. But nothing has been done under them, so to give way is only to line up again. The callers
+ * of a nested call hold keys meanwhile, so it is aborted if `circles.ts` finds a deadlock. An `onExpire`
+ * is aborted rather than let go of its own key, because no call may overtake it.
  */
-import { expireOperation } from "../../definition/expiry.ts";
 import { assert } from "../../model/assert.ts";
 import { noop } from "../../model/empty.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { hybridTicksPerMs, type HybridTime } from "../../model/time.ts";
+import { isOfExpiry } from "./age.ts";
+import type { Circles } from "./circles.ts";
 import type { EntityAddress } from "./entity-address.ts";
+import { isExpiry } from "./entity-queue.ts";
 import type { KeyLocks } from "./key-locks.ts";
-import type { Contender, Lock, LockMode, Rank } from "./transaction-part.ts";
+import type { Finding, Probe } from "./ports.ts";
+import type { Lock, LockMode, LockOwner, Rank } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
 
 /**
@@ -28,12 +32,13 @@ const locksAheadMax = 1_024;
 /** What the waits need from `Turns`. */
 interface Host {
   readonly locks: KeyLocks;
+  readonly circles: Circles;
   timeAt(now: number): HybridTime;
   /** Does some work for a turn when no turn is running, possibly at once. */
   soon(turn: Turn, work: () => void): void;
   /** Begins a turn whose key is locked for it. */
   begin(turn: Turn): void;
-  /** Fails a nested call that must not wait. */
+  /** Fails a nested call or an `onExpire` that must not wait. */
   refuse(turn: Turn): void;
 }
 
@@ -52,10 +57,10 @@ export class KeyWaits {
     return this.running?.locks.some(({ address }) => address.name === name) === true;
   }
 
-  /** Whether a turn may wait for a key. An `onExpire` may not, because no call may overtake it. */
+  /** Whether a turn may wait for a key. An `onExpire` may once it has the age that lets it keep its own. */
   mayWait(turn: Turn, held: EntityAddress): boolean {
-    const { isInternal, name } = turn.operation;
-    if (isInternal || name === expireOperation || turn.mayHaveChangedOthers) return false;
+    if (turn.operation.isInternal || turn.mayHaveChangedOthers) return false;
+    if (isExpiry(turn) && !isOfExpiry(turn)) return false;
     const lockCount = this.running?.locks.length ?? 0;
     return (
       lockCount < limits.transactionKeysMax &&
@@ -73,7 +78,7 @@ export class KeyWaits {
   #rankOf(turn: Turn): Rank {
     const { request, deadlineAt, isNested } = turn;
     const rest = { transaction: `${++this.#madeCount}`, run: 1, isNested };
-    if (isNested) return { ageTime: turn.ageTime, ageId: turn.ageId, ...rest };
+    if (isNested || isExpiry(turn)) return { ageTime: turn.ageTime, ageId: turn.ageId, ...rest };
     const laterMs = Math.min(courtesyMs, (deadlineAt - request.arrivedAt) / 4);
     const ageTime = this.host.timeAt(request.arrivedAt) + Math.round(laterMs * hybridTicksPerMs);
     return { ageTime, ageId: "", ...rest };
@@ -103,6 +108,8 @@ export class KeyWait {
     this.locks.push(...added);
     turn.awaitedLocks = this.locks;
     for (const lock of added) this.#waits.host.locks.want(lock);
+    if (isExpiry(turn) && added.some(({ keepsPlace, mode }) => keepsPlace && mode === "none"))
+      this.#waits.host.refuse(turn);
   }
 
   granted(): void {
@@ -115,12 +122,17 @@ export class KeyWait {
     if (this.#turn === undefined) return;
     host.soon(this.#turn, () => {
       if (this.#turn === undefined) return;
-      if (how === "die" && this.rank.isNested) return host.refuse(this.#turn);
+      const mustDie = isExpiry(this.#turn) ? lock.keepsPlace : how === "die" && this.rank.isNested;
+      if (mustDie) return host.refuse(this.#turn);
       if (lock.mode === "none") return;
       host.locks.release(lock);
       lock.mode = "none";
       host.locks.want(lock);
     });
+  }
+
+  follow(probe: Probe): Finding | Promise<Finding> {
+    return this.#turn === undefined ? null : this.#waits.host.circles.followOnce(this.#turn, probe);
   }
 
   get #isReady(): boolean {
@@ -147,10 +159,10 @@ export class KeyWait {
 }
 
 /** One lock of a waiting call. It is its own contender, so the call gives up only the key that is wanted. */
-export class WaitLock implements Lock, Contender {
+export class WaitLock implements Lock, LockOwner {
   readonly address: EntityAddress;
   readonly keepsPlace: boolean;
-  readonly owner: Contender = this;
+  readonly owner: LockOwner = this;
   readonly rank: Rank;
   mode: LockMode = "none";
   readonly wanted = "exclusive";
@@ -176,6 +188,10 @@ export class WaitLock implements Lock, Contender {
 
   giveWay(how: "wound" | "die"): void {
     this.#wait.giveWay(this, how);
+  }
+
+  follow(probe: Probe): Finding | Promise<Finding> {
+    return this.#wait.follow(probe);
   }
 
   shed(): void {

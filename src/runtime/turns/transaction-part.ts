@@ -1,11 +1,10 @@
 /** What turns need from `features/transactions`. A turn outside any transaction uses none of it. */
 import type { Acks } from "../../model/acks.ts";
-import type { EntityName } from "../../model/ids.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Age } from "./age.ts";
 import type { EntityAddress } from "./entity-address.ts";
-import type { Calls, Confirmation } from "./ports.ts";
+import type { Calls, Confirmation, Followed } from "./ports.ts";
 
 /** One attempt of a transaction, as the queue of a key sees it. */
 export interface Contender {
@@ -16,6 +15,9 @@ export interface Contender {
    */
   giveWay(how: "wound" | "die"): void;
 }
+
+/** The owner of a lock. A probe for deadlocks goes on to all that it waits for, on any node. */
+export interface LockOwner extends Contender, Required<Followed> {}
 
 /** What decides between two attempts that want the same key. */
 export interface Rank extends Age {
@@ -103,7 +105,7 @@ export type LockMode = "none" | "shared" | "exclusive";
 export interface Lock {
   readonly address: EntityAddress;
   /** The attempt, or `undefined` once the key stores an intent, which gives way to nobody. */
-  readonly owner: Contender | undefined;
+  readonly owner: LockOwner | undefined;
   mode: LockMode;
   readonly wanted: LockMode;
   /** Whether it may yet commit what code has written that a deploy has since replaced. */
@@ -121,11 +123,4 @@ export interface Lock {
   granted(): void;
   /** Is called instead of `granted` if the call could not end in time. */
   shed(): void;
-}
-
-/** The keys of those locks that have yet to be granted. */
-export function keysAwaitedBy(locks: readonly Lock[]): EntityName[] {
-  return locks
-    .filter(({ mode, wanted }) => mode !== wanted && mode !== "exclusive")
-    .map(({ address }) => address.name);
 }

@@ -29,7 +29,7 @@ import type { Ask, Confirmed, CopyStanding, Confirmation, Finding, Probe } from 
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { SubmittedTurn, TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
-import { keysAwaitedBy, type Lock, type TransactionPart } from "./transaction-part.ts";
+import type { Lock, TransactionPart } from "./transaction-part.ts";
 
 export type TurnPhase = "waiting" | "running" | "confirming" | "settled";
 
@@ -320,14 +320,13 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#open().heldKey = address;
   }
 
-  /** Notes the locks that the turn has asked for itself, rather than through a call. */
-  set awaitedLocks(locks: readonly Lock[]) {
-    this.#open().awaitedLocks = locks;
+  /** The locks that the turn has asked for itself, rather than through a call. */
+  get awaitedLocks(): readonly Lock[] {
+    return this.#extras?.awaitedLocks ?? [];
   }
 
-  /** The keys whose locks the turn has asked for itself, and has not got. */
-  get awaitedKeys(): EntityName[] {
-    return keysAwaitedBy(this.#extras?.awaitedLocks ?? []);
+  set awaitedLocks(locks: readonly Lock[]) {
+    this.#open().awaitedLocks = locks;
   }
 
   /** The unanswered calls of the turn. */

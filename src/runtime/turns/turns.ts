@@ -25,7 +25,7 @@ import type { HookLists, Prelude } from "../hooks.ts";
 import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
-import { Circles } from "./circles.ts";
+import { Circles, lockProbesProtocol } from "./circles.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { FetchWaits } from "./fetch-waits.ts";
@@ -126,6 +126,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       now: () => this.#now(),
       watch: (queue) => this.circles.watch(queue),
       checksAll: services.settings.checksAll,
+      areLocksProbed: () => services.format?.allSpeak(lockProbesProtocol) ?? true,
       refuse: (turn) => this.abort(turn, this.#letGo(turn)),
       release: (queue, functionName) => {
         this.#release(queue, functionName);
@@ -139,6 +140,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     });
     this.#keyWaits = new KeyWaits({
       locks: this.locks,
+      circles: this.circles,
       timeAt: (now) => services.store.timeAt(now),
       soon: (turn, work) => this.#soon(turn, work),
       begin: (turn) => this.#beginLocked(turn),
