@@ -27,7 +27,7 @@ const namesByFolder = {
   "features/deploy": ["deploys"],
   "features/documents": ["editor-limits"],
   "features/events": ["stuck-followers"],
-  "features/expiry": ["cluster"],
+  "features/expiry": ["circles", "cluster"],
   "features/failed-sends": ["bad-release"],
   "features/lost-partitions": ["other-halves"],
   "features/memory": ["backlog"],

@@ -11,17 +11,19 @@ import { writing } from "../../runtime/context/member-checks.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import { isOfExpiry } from "../../runtime/turns/age.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { nothing, overloadRetryMs, turnError } from "../../runtime/turns/turn-failures.ts";
 import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Entity } from "../../state/entity.ts";
 import { noTimers, type EntityTimer } from "../../state/envelope/timers.ts";
-import { callOfTimer } from "../timers/timer-turn.ts";
+import { ageOfTimer, callOfTimer } from "../timers/timer-turn.ts";
 
 const empty: Admission = { type: "empty" };
 
-export function expiryInTurns(services: Runtime): Hooks {
+/** @param isAwaited is told of a key whose `onExpire` holds up that of another */
+export function expiryInTurns(services: Runtime, isAwaited: (name: EntityName) => void): Hooks {
   return {
     context: {
       expireIn: (turn) => (ms: number) => {
@@ -35,7 +37,9 @@ export function expiryInTurns(services: Runtime): Hooks {
       if (!entity.hasExpired(services.expiryNow())) return undefined;
       if (!entity.hasExpired(lockedSince(turn, services))) return undefined;
       // Without a majority `onExpire` waits, like all timers, and calls do not.
-      return isFork ? empty : (onExpireBefore(turn, entity) ?? empty);
+      const prelude = isFork ? undefined : onExpireBefore(turn, entity);
+      if (prelude !== undefined && isOfExpiry(turn)) isAwaited(turn.name);
+      return prelude ?? empty;
     },
     // `onExpire` waits for a majority to confirm the term, and would then find its state replaced.
     holdsMerge: (entity) =>
@@ -105,11 +109,15 @@ function onExpireBefore(turn: Turn, entity: Entity): Admission | undefined {
   if (!operation.function.operations.has(expireOperation)) return undefined;
   const timer = entity.expiryTimer(expireOperation);
   if (timer === undefined) return undefined;
-  return { type: "prelude", call: callOfTimer(timer), failure: (end) => expiryFailed(turn, end) };
+  const call = callOfTimer(timer, ageOfTimer(timer, turn.name));
+  return { type: "prelude", call, failure: (end) => expiryFailed(turn, end) };
 }
 
 function expiryFailed(turn: Turn, outcome: TurnOutcome): LatticeError {
   const why = `the key has expired, and its onExpire, which comes first, has failed`;
+  // The callers must let go of their keys, because `onExpire` may need one of them.
+  if (turn.isNested && outcome.type === "failed" && outcome.error.code === "aborted")
+    return turnError(turn, "aborted", `${why}; ${nothing}, try again`, { cause: outcome.error });
   return turnError(turn, "unavailable", `${why}; ${nothing}, try again`, {
     retryAfterMs: overloadRetryMs,
     ...(outcome.type === "failed" ? { cause: outcome.error } : {}),

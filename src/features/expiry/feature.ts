@@ -6,14 +6,15 @@ import { failedExpiry, keptExpiry } from "./failed-expiry.ts";
 import { expiryInTurns, timerCountOf, timersOf } from "./expiry-turns.ts";
 
 export const expiryFeature: Feature = (runtime) => {
-  runtime.use(timersFeature).driver.addRule({
+  const { driver } = runtime.use(timersFeature);
+  driver.addRule({
     timersOf: (entity, timers) => timersOf(entity, timers, runtime),
     countOf: (name, summary, count) => timerCountOf(name, summary, count, runtime),
     keptCall: (timer, entity) => keptExpiry(timer, entity, runtime),
   });
   const sweep = new ExpirySweep(runtime);
   return {
-    ...expiryInTurns(runtime),
+    ...expiryInTurns(runtime, (name) => driver.delivery.expiryIsAwaited(name)),
     ...failedExpiry(runtime),
     onCommit: (partition, entity, cause) => {
       if (entity.expireAt !== undefined && cause !== "fork")

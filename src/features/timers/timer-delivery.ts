@@ -6,11 +6,14 @@
  *                  ▲    back-off           ├─▶ retryable error or unknown outcome: fired again
  *                  └───────────────────────┴─▶ final error: dropped, in a commit of its own
  *
+ * An entity's timers fire in the order of their times, so they wait for an earlier one that backs off.
+ * Only one that keeps failing by its own fault loses its place, and lines up anew for each attempt.
+ *
  * The turn that a timer starts removes it from the entity's state in the same commit
  * (`timer-turn.ts`). So firing it again is harmless, and a new primary starts from the stored
  * timers.
  */
-import type { LatticeError } from "../../model/error.ts";
+import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Random } from "../../model/random.ts";
 import type { Job, Scheduler } from "../../runtime/scheduler/scheduler.ts";
@@ -31,17 +34,22 @@ export interface TimerTask {
   readonly isRefused: boolean;
   /** The handler's final error, unless it was a refusal with `ctx.fail`. */
   readonly accident: LatticeError | undefined;
+  /** The number of attempts that have failed. */
+  readonly attempts: number;
 }
+
+/**
+ * Receives the end of an attempt, which has no error if the change was committed.
+ * @param isOwnFault whether the error concerns this timer's handler, so that others of its entity may succeed
+ */
+export type TimerDone = (error: LatticeError | undefined, isOwnFault?: boolean) => void;
 
 export interface TimerDeliveryOptions {
   readonly scheduler: Scheduler;
   readonly clusterNow: () => number;
   readonly random: Random;
-  /**
-   * Fires or drops a timer, then calls `done` once. `done` receives no error if the change was
-   * committed.
-   */
-  perform(task: TimerTask, done: (error: LatticeError | undefined) => void): void;
+  /** Fires or drops a timer, then calls `done` once. */
+  perform(task: TimerTask, done: TimerDone): void;
   /** Called once for a timer whose handler failed with a final error. */
   refused(task: TimerTask, error: LatticeError): void;
 }
@@ -50,6 +58,13 @@ export interface TimerDeliveryOptions {
 export const firingsMax = 256;
 /** The least time between two runs of a key's `onExpire`, which may let the key expire again at once. */
 const expiryPauseMs = 1_000;
+/** How long a timer that fails by its own fault keeps the later timers of its entity waiting. */
+const placeKeptMs = 10_000;
+/** An `onExpire` has failed once it was aborted this often since that of another key first had to wait for it. */
+const expiryCirclesMax = 10;
+const expiryCircle =
+  "onExpire calls a key whose own onExpire leads back to this key, and each must run before the " +
+  "other's call: use ctx.send in onExpire";
 
 export class TimerDelivery {
   readonly #options: TimerDeliveryOptions;
@@ -101,23 +116,29 @@ export class TimerDelivery {
     const all = this.#entities.get(name) ?? this.#newEntity(name, timers.length);
     if (all === undefined) return;
     const round = ++this.#updateCount;
+    let ready: Pending | undefined;
     for (const timer of timers) {
       const known = all.pending.get(timer.id);
       const isSame = known !== undefined && isSameTimer(known.timer, timer);
       const pending = isSame ? known : this.#set(all, timer, known);
       pending.toldIn = round;
+      if (pending.isReady) ready = pending;
     }
-    if (all.pending.size > timers.length) {
-      for (const pending of all.pending.values()) {
-        if (pending.toldIn !== round) this.#forget(pending);
-      }
-    }
+    if (all.pending.size > timers.length) this.#forgetUntold(all, round);
     if (timers.length === 0) this.#entities.delete(name);
+    // The timer that the others have waited for may be gone.
+    if (ready !== undefined && !all.isBusy) this.#options.scheduler.at(ready.timer.at, ready);
+  }
+
+  /** Notes that the `onExpire` of another key cannot go on before that of this key has run. */
+  expiryIsAwaited(name: EntityName): void {
+    const pending = this.#entities.get(name)?.pending.get(expiryTimerId);
+    if (pending !== undefined) (pending.setbacks ??= new Setbacks()).isAwaited = true;
   }
 
   #newEntity(name: EntityName, timerCount: number): EntityTimers | undefined {
     if (timerCount === 0) return undefined;
-    const all = { name, pending: new Map(), held: [], isBusy: false, due: this.#due };
+    const all = { name, pending: new Map(), isBusy: false, due: this.#due };
     this.#entities.set(name, all);
     return all;
   }
@@ -134,6 +155,8 @@ export class TimerDelivery {
     if (!isWaiting) this.#count += 1;
     pending.timer = timer;
     pending.attempts = 0;
+    pending.isReady = false;
+    pending.setbacks = undefined;
     all.pending.set(timer.id, pending);
     const { scheduler, clusterNow } = this.#options;
     const hasJustExpired = timer.id === expiryTimerId && before !== undefined && !isWaiting;
@@ -142,6 +165,10 @@ export class TimerDelivery {
       pending,
     );
     return pending;
+  }
+
+  #forgetUntold(all: EntityTimers, round: number): void {
+    for (const pending of all.pending.values()) if (pending.toldIn !== round) this.#forget(pending);
   }
 
   #forget(pending: Pending): void {
@@ -157,54 +184,102 @@ export class TimerDelivery {
    * anyway.
    */
   readonly #due = (pending: Pending): void => {
-    const { all } = pending;
-    if (all.isBusy) {
-      all.held.push(pending);
-      return;
-    }
-    all.isBusy = true;
-    this.#firing.add(pending, all.name, pending.attempts > 0);
+    pending.isReady = true;
+    if (pending.all.isBusy) return;
+    this.#queueNext(pending.all);
     this.#firing.run();
   };
 
+  #queueNext(all: EntityTimers): void {
+    const next = firstInLine(all);
+    all.isBusy = next?.isReady === true;
+    if (!all.isBusy) return;
+    next!.isReady = false;
+    this.#options.scheduler.cancel(next!);
+    this.#firing.add(next!, all.name, next!.attempts > 0);
+  }
+
   #fire(pending: Pending, ended: () => void): void {
     if (pending.isGone) {
-      this.#free(pending.all);
+      this.#queueNext(pending.all);
       ended();
       return;
     }
-    this.#options.perform(pending, (error) => {
-      this.#ended(pending, error);
-      this.#free(pending.all);
+    this.#options.perform(pending, (error, isOwnFault = false) => {
+      this.#ended(pending, error, isOwnFault);
+      this.#queueNext(pending.all);
       ended();
     });
   }
 
-  #ended(pending: Pending, error: LatticeError | undefined): void {
+  #ended(pending: Pending, error: LatticeError | undefined, isOwnFault: boolean): void {
     if (error === undefined) {
       pending.isOver = true;
       if (!pending.isRefused) this.#firedCount += 1;
       return;
     }
     if (pending.isGone) return;
-    const { scheduler, clusterNow, random } = this.#options;
-    if (isFinal(error) && !pending.isRefused) {
-      this.#failedCount += 1;
-      pending.isRefused = true;
-      pending.accident = isDeliberate(error) ? undefined : error;
-      pending.attempts = 0;
-      scheduler.at(clusterNow(), pending);
-      this.#options.refused(pending, error);
-      return;
-    }
-    pending.attempts += 1;
-    scheduler.at(clusterNow() + retryDelayMs(pending.attempts, error, random), pending);
+    const setbacks = (pending.setbacks ??= new Setbacks());
+    if (pending.isRefused) this.#retry(pending, error, true);
+    else if (isFinal(error)) this.#refuse(pending, error);
+    else if (error.code === "aborted" && setbacks.countCircle() >= expiryCirclesMax)
+      this.#refuse(
+        pending,
+        new LatticeError("failed_precondition", expiryCircle, { cause: error }),
+      );
+    else this.#retry(pending, error, isOwnFault);
   }
 
-  #free(all: EntityTimers): void {
-    const next = all.held.shift();
-    if (next === undefined) all.isBusy = false;
-    else this.#firing.add(next, all.name, next.attempts > 0);
+  #refuse(pending: Pending, error: LatticeError): void {
+    const { scheduler, clusterNow } = this.#options;
+    this.#failedCount += 1;
+    pending.isRefused = true;
+    pending.accident = isDeliberate(error) ? undefined : error;
+    pending.attempts = 0;
+    scheduler.at((pending.setbacks!.placeAt = clusterNow()), pending);
+    this.#options.refused(pending, error);
+  }
+
+  #retry(pending: Pending, error: LatticeError, isOwnFault: boolean): void {
+    const { scheduler, clusterNow, random } = this.#options;
+    const now = clusterNow();
+    pending.attempts += 1;
+    const retryAt = now + retryDelayMs(pending.attempts, error, random);
+    pending.setbacks!.failed(now, retryAt, isOwnFault);
+    scheduler.at(retryAt, pending);
+  }
+}
+
+/** Returns the timer that an entity fires next, which may not be due yet. */
+function firstInLine({ pending }: EntityTimers): Pending | undefined {
+  // No other timer runs once its key has expired.
+  const expiry = pending.get(expiryTimerId);
+  if (expiry?.isReady === true) return expiry;
+  let first: Pending | undefined;
+  for (const one of pending.values())
+    if (!one.isOver && (first === undefined || one.placeAt < first.placeAt)) first = one;
+  return first;
+}
+
+/** What the failed attempts of a timer have shown. Most timers have none. */
+class Setbacks {
+  /** The time by which the timer lines up, once it has lost its place. */
+  placeAt = -Infinity;
+  /** Whether the `onExpire` of another key has had to wait for this one. */
+  isAwaited = false;
+  #failingSinceAt = Infinity;
+  #circleCount = 0;
+
+  failed(now: number, retryAt: number, isOwnFault: boolean): void {
+    this.#failingSinceAt = isOwnFault ? Math.min(now, this.#failingSinceAt) : Infinity;
+    if (this.placeAt > -Infinity || retryAt > this.#failingSinceAt + placeKeptMs)
+      this.placeAt = retryAt;
+  }
+
+  /** Notes an abort, and returns how many have looked like a circle of `onExpire` handlers. */
+  countCircle(): number {
+    if (this.isAwaited) this.#circleCount += 1;
+    return this.#circleCount;
   }
 }
 
@@ -212,8 +287,7 @@ interface EntityTimers {
   readonly name: EntityName;
   /** The entity's timers, by id. */
   readonly pending: Map<string, Pending>;
-  /** The queue of due timers that are waiting for another timer of the same entity to finish. */
-  readonly held: Pending[];
+  /** Whether one of the timers is firing, or is queued for that. */
   isBusy: boolean;
   readonly due: (pending: Pending) => void;
 }
@@ -228,6 +302,9 @@ class Pending implements TimerTask, Job {
   isRefused = false;
   accident: LatticeError | undefined = undefined;
   attempts = 0;
+  setbacks: Setbacks | undefined = undefined;
+  /** Whether the timer is due, and waits only for others of its entity. */
+  isReady = false;
   /**
    * Whether the timer has fired or been dropped, but is still listed among the committed timers.
    */
@@ -244,6 +321,11 @@ class Pending implements TimerTask, Job {
 
   get entity(): EntityName {
     return this.all.name;
+  }
+
+  /** The time by which the timer lines up among those of its entity. */
+  get placeAt(): number {
+    return Math.max(this.timer.at, this.setbacks?.placeAt ?? -Infinity);
   }
 
   run(): void {

@@ -5,7 +5,7 @@
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
-import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
+import { TimerDelivery, type TimerDone, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { majority } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -22,7 +22,7 @@ import { Leases } from "./leases.ts";
 import { aliasRecord, type Work } from "../../runtime/context/work.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
 import type { SendId } from "../../state/envelope/send.ts";
-import { callOfTimer, workOfTimer } from "./timer-turn.ts";
+import { ageOfTimer, callOfTimer, workOfTimer } from "./timer-turn.ts";
 
 /**
  * How long a due timer waits for a handler that this node lacks. The handler may yet be deployed,
@@ -157,21 +157,25 @@ export class TimerDriver {
     else this.entityChanged(partition, replica.committedEntity(name) ?? Entity.create(name));
   };
 
-  #perform(task: TimerTask, done: (error: LatticeError | undefined) => void): void {
-    const { turns, addresses } = this.#runtime;
-    const address = addresses.ofName(task.entity);
-    const settle = (outcome: TurnOutcome): void =>
-      done(outcome.type === "ok" ? undefined : ownTurnError(outcome));
+  #perform(task: TimerTask, done: TimerDone): void {
+    const address = this.#runtime.addresses.ofName(task.entity);
     if (this.#isMissing(task, address)) {
       const what = `${address.name}: its handler ${task.timer.operation} is not in this version`;
-      done(new LatticeError("unavailable", what));
-    } else if (task.isRefused) {
-      this.#drop(task, address, settle);
-    } else {
-      this.#inConfirmedTerm(address, done, () =>
-        turns.submitOwn({ ...callOfTimer(task.timer), address, settle }),
-      );
-    }
+      done(new LatticeError("unavailable", what), true);
+    } else if (task.isRefused) this.#drop(task, address, done);
+    else this.#inConfirmedTerm(address, done, () => this.#fire(task, address, done));
+  }
+
+  #fire({ timer, attempts }: TimerTask, address: EntityAddress, done: TimerDone): void {
+    const call = callOfTimer(timer, attempts > 0 ? ageOfTimer(timer, address.name) : undefined);
+    const settle = (outcome: TurnOutcome): void => {
+      if (outcome.type === "ok") return done(undefined);
+      const error = ownTurnError(outcome);
+      // That is how a handler is refused while it is in quarantine.
+      const isPutOff = error.code === "unavailable" && error.retryAfterMs !== undefined;
+      done(error, call.trigger.hasBegun || isPutOff);
+    };
+    this.#runtime.turns.submitOwn({ ...call, address, settle });
   }
 
   /**
@@ -196,7 +200,7 @@ export class TimerDriver {
     });
   }
 
-  #drop(task: TimerTask, address: EntityAddress, settle: (outcome: TurnOutcome) => void): void {
+  #drop(task: TimerTask, address: EntityAddress, done: TimerDone): void {
     const { turns, background, values, clusterNow } = this.#runtime;
     let ended: Work | undefined;
     turns.runInternal(
@@ -210,7 +214,7 @@ export class TimerDriver {
       },
       (outcome) => {
         if (outcome.type === "ok" && ended !== undefined) background.end(address.name, ended);
-        settle(outcome);
+        done(outcome.type === "ok" ? undefined : ownTurnError(outcome));
       },
     );
   }

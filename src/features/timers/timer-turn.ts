@@ -2,6 +2,8 @@
 import { operationNotFound } from "../../definition/calling/handle.ts";
 import type { Caller } from "../../definition/contexts.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { ageOfExpiry, ageSince, type Age } from "../../runtime/turns/age.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { OwnCall, Trigger } from "../../runtime/turns/turn-request.ts";
 import { nameOfTrigger, workUnder, type Work } from "../../runtime/context/work.ts";
@@ -12,11 +14,14 @@ import {
   type ValueCodec,
 } from "../../runtime/turns/turn-services.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import { expiryTimerId } from "../../state/envelope/expiry.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { firstSetterOf, type Setter } from "./restored-timers.ts";
 
 class TimerTrigger implements Trigger {
   readonly timer: EntityTimer;
+  /** Whether the turn has got as far as its handler. */
+  hasBegun = false;
   /** The commit that has set the timer. That of a restored one is known once its turn has begun. */
   setter: Setter;
 
@@ -45,11 +50,21 @@ class TimerTrigger implements Trigger {
  * Builds the call that a timer makes, on behalf of the principal who set it. The call starts a new
  * trace, because the call that set the timer may be long over, and a periodic timer would extend
  * that call's trace forever.
+ * @param age without one, the call counts from its own beginning
  */
-export function callOfTimer(timer: EntityTimer): OwnCall & { readonly trigger: Trigger } {
+export function callOfTimer(
+  timer: EntityTimer,
+  age?: Age,
+): OwnCall & { readonly trigger: TimerTrigger } {
   const { operation, input, principal } = timer;
-  const metadata = principal === undefined ? plainMetadata : { ...plainMetadata, principal };
+  const usual = principal === undefined ? plainMetadata : { ...plainMetadata, principal };
+  const metadata = age === undefined ? usual : { ...usual, ...age };
   return { operation, input, metadata, trigger: new TimerTrigger(timer) };
+}
+
+/** The age that a timer keeps over its retries. */
+export function ageOfTimer({ id, at }: EntityTimer, key: EntityName): Age {
+  return id === expiryTimerId ? ageOfExpiry(at, key) : ageSince(at, `${key} ${id}`);
 }
 
 /**
@@ -62,6 +77,7 @@ export function callOfTimer(timer: EntityTimer): OwnCall & { readonly trigger: T
 export function takeTimer(turn: Turn, services: TurnServices): void {
   const { trigger } = turn.request;
   if (!(trigger instanceof TimerTrigger)) return;
+  trigger.hasBegun = true;
   const { function: registered, name, isQuery } = turn.operation;
   if (isQuery) {
     const { handlers } = registered;

@@ -23,8 +23,12 @@ function timer(id: string, at: number, sequence = 1): EntityTimer {
 function stage() {
   const time = new VirtualTime({ seed: 1 });
   const clusterNow = () => time.now;
-  const begun: { name: string; task: TimerTask; at: number; end(error?: LatticeError): void }[] =
-    [];
+  const begun: {
+    name: string;
+    task: TimerTask;
+    at: number;
+    end(error?: LatticeError, isOwnFault?: boolean): void;
+  }[] = [];
   const refused: string[] = [];
   const d = new TimerDelivery({
     scheduler: new Scheduler(time.timers, clusterNow),
@@ -119,12 +123,52 @@ test("what is not known to have fired is tried again, after a longer and longer 
   assert.deepEqual([d.firedCount, d.failedCount, d.dueCount(time.now)], [0, 0, 1]);
 });
 
-test("a timer that is tried again later does not hold up the others of its entity", async () => {
+test("a timer that cannot begin keeps the later ones of its entity behind it, however long", async () => {
   const { d, after } = stage();
-  d.update("f/a", [timer("x", 1), timer("y", 2)]);
-  const [x] = await after(5);
-  x!.end(unavailable);
+  d.update("f/a", [timer("y", 2), timer("x", 1)]);
+  for (let n = 0; n < 20; n += 1) {
+    const begun = await after(6_000);
+    assert.deepEqual(named(begun), ["f/a x"]);
+    begun[0]!.end(unavailable);
+  }
+  (await after(6_000))[0]!.end();
   assert.deepEqual(named(await after(0)), ["f/a y"]);
+});
+
+test("a timer that keeps failing by its own fault holds up the others for at most ten seconds", async () => {
+  const { time, d, after } = stage();
+  d.update("f/a", [timer("x", 0), timer("y", 2)]);
+  const startedAt = time.now;
+  let next: Awaited<ReturnType<typeof after>>[number] | undefined;
+  while (next?.name !== "f/a y" && time.now - startedAt < 60_000) {
+    next?.end(unavailable, true);
+    [next] = await after(20);
+  }
+  const waitedMs = time.now - startedAt;
+  assert.ok(waitedMs > 5_000 && waitedMs <= 10_100, `it waited ${waitedMs} ms`);
+});
+
+test("timers that hang take turns with a later one, although one of them is always due", async () => {
+  const { d, after } = stage();
+  d.update("f/a", [timer("v", 0), timer("w", 1), timer("x", 2), timer("y", 3)]);
+  const names: string[] = [];
+  for (let n = 0; n < 20; n += 1) {
+    const [one] = await after(30_000);
+    names.push(one!.name);
+    one!.end(one!.name === "f/a y" ? undefined : unavailable, true);
+  }
+  assert.ok(names.includes("f/a y"), names.join());
+});
+
+test("the later timers fire once the one that they wait for is cancelled or postponed", async () => {
+  for (const rest of [[], [timer("x", 900_000, 2)]]) {
+    const { d, after } = stage();
+    d.update("f/a", [timer("x", 1), timer("y", 2)]);
+    (await after(5))[0]!.end(new LatticeError("overloaded", "busy", { retryAfterMs: 100_000 }));
+    assert.deepEqual(await after(5), []);
+    d.update("f/a", [...rest, timer("y", 2)]);
+    assert.deepEqual(named(await after(5)), ["f/a y"]);
+  }
 });
 
 test("what is refused for good is told once, and given up until that is committed", async () => {
