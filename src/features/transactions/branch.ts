@@ -5,7 +5,6 @@ import type { EntityName } from "../../model/ids.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import { probeTimeoutMs } from "../../runtime/calls/remote-probes.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { lockProbesProtocol } from "../../runtime/turns/circles.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Finding, Probe } from "../../runtime/turns/ports.ts";
 import type { LockOwner } from "../../runtime/turns/transaction-part.ts";
@@ -30,6 +29,8 @@ export interface BranchHost {
   forget(branch: Branch): void;
 }
 
+/** The first protocol version whose nodes pass probes through locks. */
+const lockProbesProtocol = 15;
 /** A branch is dropped if its coordinator does not answer within this time. That is always safe. */
 const coordinatorTimeoutMs = 5_000;
 

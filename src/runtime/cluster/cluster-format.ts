@@ -111,13 +111,6 @@ export class ClusterFormat {
     return (this.#options.links.link(node)?.data?.protocol ?? 0) >= protocol;
   }
 
-  /** Whether no node is linked with an older protocol version than this. */
-  allSpeak(protocol: number): boolean {
-    for (const { data } of this.#options.links.upLinks())
-      if (data !== undefined && data.protocol < protocol) return false;
-    return true;
-  }
-
   /**
    * Merges a connecting node's progress in upgrading the cluster format into this node's own.
    * Returns a refusal if their formats are incompatible.

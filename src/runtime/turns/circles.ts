@@ -20,9 +20,6 @@ import type { Turn } from "./turn.ts";
 /** The wait before a key's first probe. It doubles up to `max` for as long as nothing changes. */
 const waitMs = { first: 5, max: 320 } as const;
 
-/** The first protocol version whose nodes pass probes through locks. */
-export const lockProbesProtocol = 15;
-
 /** What the probes need from `Turns`. */
 interface Host {
   readonly timers: Pick<Timers, "after">;

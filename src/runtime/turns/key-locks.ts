@@ -6,7 +6,7 @@
  * they give way to nobody. In any deadlock, the youngest chain therefore holds a key by a plain handler,
  * and `circles.ts` ends those.
  *
- * The probes of 0.7.0 stop at locks. While such a node is linked, a nested call therefore follows wait–die
+ * The probes of 0.7.0 stop at locks. While such a node is a member, a nested call therefore follows wait–die
  * where it meets a transaction, and so does a transaction that a plain handler has called.
  */
 import { assert } from "../../model/assert.ts";

@@ -25,7 +25,7 @@ import type { HookLists, Prelude } from "../hooks.ts";
 import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
-import { Circles, lockProbesProtocol } from "./circles.ts";
+import { Circles } from "./circles.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { FetchWaits } from "./fetch-waits.ts";
@@ -53,7 +53,7 @@ import {
 } from "./turn-request.ts";
 import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import { TurnRunner, type TurnEnds } from "./turn-runner.ts";
-import type { TurnServices } from "./turn-services.ts";
+import { isUpgraded, type TurnServices } from "./turn-services.ts";
 import { KeyLocks } from "./key-locks.ts";
 import { isWaitingRoot, KeyShedding } from "./key-shedding.ts";
 import { KeyWaits } from "./key-waits.ts";
@@ -126,7 +126,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       now: () => this.#now(),
       watch: (queue) => this.circles.watch(queue),
       checksAll: services.settings.checksAll,
-      areLocksProbed: () => services.format?.allSpeak(lockProbesProtocol) ?? true,
+      areLocksProbed: () => isUpgraded(services),
       refuse: (turn) => this.abort(turn, this.#letGo(turn)),
       release: (queue, functionName) => {
         this.#release(queue, functionName);

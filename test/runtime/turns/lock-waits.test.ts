@@ -66,6 +66,7 @@ async function open(t: TestContext, ids = ["a", "b", "c"]) {
   const linkOldNode = (): void => {
     for (const { parts } of stage.cluster.running()) {
       for (const { data } of parts.links.upLinks()) t.mock.getter(data!, "protocol", () => 14);
+      for (const { identity } of parts.links.upLinks()) parts.upgrade.linkUp(identity.id);
     }
   };
   return {
