@@ -8,6 +8,9 @@ export function identityOfCall(token: string, step: string): Trigger["identity"]
 }
 
 /** Each end of a retried task is a call of its own. No step has an empty name. */
-export function identityOfEnd({ token, start: { retryCount } }: StoredTask): Trigger["identity"] {
+export function identityOfEnd({
+  token,
+  start: { retryCount },
+}: Pick<StoredTask, "token" | "start">): Trigger["identity"] {
   return retryCount === undefined ? ["task", token] : ["task", token, "", `${retryCount}`];
 }

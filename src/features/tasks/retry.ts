@@ -112,7 +112,7 @@ export function retire(
   task.remove();
 }
 
-function nameOfEnd({ entity }: Draft, task: StoredTask): WorkName {
+function nameOfEnd({ entity }: Draft, task: Pick<StoredTask, "token" | "start">): WorkName {
   return nameOfTrigger(entity.name, { identity: identityOfEnd(task) });
 }
 
@@ -223,9 +223,10 @@ export function retry(
   } else {
     // The task still has its end, so the driver runs only `onEnd`.
     task.set("obstacle", undefined);
-    const work = workOfEnd(draft, task);
-    task.set("start", { ...task.start, retryCount: failed.retryCount + 1 });
-    draft.recordNote(aliasRecord(nameOfEnd(draft, task), work, now));
+    const start = { ...task.start, retryCount: failed.retryCount + 1 };
+    const next = nameOfEnd(draft, { token: task.token, start });
+    draft.recordNote(aliasRecord(next, workOfEnd(draft, task), now));
+    task.set("start", start);
   }
   return "done";
 }

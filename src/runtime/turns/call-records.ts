@@ -32,6 +32,7 @@ const acksMark = "!";
 /** These begin the path of a fence, and end it if the call had effects further down. */
 const fenceMark = "~";
 const effectsMark = "+";
+const keyFenceMark = `${fenceMark}=`;
 
 /** The record that a repeated call has found. */
 export interface FoundRecord extends Pick<EndedCall, "outcome" | "until"> {
@@ -53,20 +54,27 @@ function withPath({ caller, number, endsAt }: CallName, path: string): CallName 
  */
 export function recordedName(turn: Turn, entity: Entity): CallName {
   const { metadata } = turn.request;
-  if (metadata.path === "") return metadata;
+  if (metadata.path === "" && metadata.number !== 0) return metadata;
   // Most asks are the first of their root call to reach their key.
   if (countBelow(turn, entity, "") === 0) return metadata;
   const { askPath } = turn;
   const path =
-    askPath === undefined
-      ? recordsAt(turn, entity, metadata.path)[0]
-      : recordedPath(turn, entity, askPath);
+    askPath === undefined ? plainPath(turn, entity) : recordedPath(turn, entity, askPath);
   return path === undefined ? metadata : withPath(metadata, path);
+}
+
+function plainPath(turn: Turn, entity: Entity): string | undefined {
+  const { metadata } = turn.request;
+  if (metadata.path !== "") return recordsAt(turn, entity, metadata.path)[0];
+  if (findRecord(turn, entity, metadata).type !== "new") return undefined;
+  return fencePath(turn, entity, keyFenceMark, metadata.endsAt);
 }
 
 function recordedPath(turn: Turn, entity: Entity, ask: AskPath): string | undefined {
   const { metadata } = turn.request;
-  const own = pathsBelow(turn, entity, identityOf(ask))[0] ?? fencePath(turn, entity, ask);
+  const own =
+    pathsBelow(turn, entity, identityOf(ask))[0] ??
+    (ask.runAt === 0 ? undefined : fencePath(turn, entity, fenceMark + identityOf(ask), ask.runAt));
   if (own !== undefined || ask.rank === 0) return own;
   // Version 0.6.0 has stored the record of an ask under its position alone.
   const byPosition = withPath(metadata, ask.position);
@@ -97,13 +105,20 @@ export function fenceOf(turn: Turn, outcome: Outcome, hadEffects: boolean): Ende
   return { ...record, caller: dedupeName(turn), until: metadata.endsAt };
 }
 
-/** Returns the path of a fence that the run of an ask, or a later one, has left. */
-function fencePath(turn: Turn, entity: Entity, ask: AskPath): string | undefined {
-  if (ask.runAt === 0) return undefined;
-  const prefix = fenceMark + identityOf(ask);
-  return pathsBelow(turn, entity, prefix).find(
-    (path) => numberOf(path.slice(prefix.length)) >= ask.runAt,
-  );
+/**
+ * Returns the fence for the failure of a call with an idempotency key. A new call with that key ends
+ * later, and so passes it.
+ * @param leftMs the time until the call's deadline, for which attempts over HTTP may still be given an end
+ */
+export function keyFenceOf(turn: Turn, outcome: Outcome, leftMs: number): EndedCall {
+  const { metadata } = turn.request;
+  const path = keyFenceMark + numberText(Math.ceil(metadata.endsAt + leftMs));
+  return recordOf(turn, outcome, withPath(metadata, path));
+}
+
+/** Returns the path of a fence with this prefix whose time is `at` or later. */
+function fencePath(turn: Turn, entity: Entity, prefix: string, at: number): string | undefined {
+  return pathsBelow(turn, entity, prefix).find((path) => numberOf(path.slice(prefix.length)) >= at);
 }
 
 export function isFence({ path }: CallName): boolean {

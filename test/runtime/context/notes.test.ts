@@ -30,6 +30,7 @@ const step = fc.record(
     madeAt: count,
     readingCount: count,
     seenAt: count,
+    drawn: fc.tuple(count, count),
     hadRandom: fc.boolean(),
     answer: maybe(fc.oneof(fc.uint8Array(), error)),
   },

@@ -81,7 +81,7 @@ test("an idempotency key that is used again does not replace the first call's ti
     Promise.resolve(ctx.schedule("work", { inMs: 600 * minuteMs })),
   );
   await shop.run("idempotency key");
-  await shop.cluster.skip(60 * minuteMs);
+  await shop.cluster.advance(15 * minuteMs);
   await shop.run("idempotency key");
   assert.equal(new Set(await shop.results()).size, 2);
 });

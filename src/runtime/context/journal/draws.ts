@@ -1,13 +1,20 @@
 /** The values that a handler draws from `ctx.now` and `ctx.random`, in this run and in earlier ones. */
 import type { Random } from "../../../model/random.ts";
 import { randomFrom, type RandomState } from "../../../platform/seeded-random.ts";
-import type { Script } from "./step.ts";
+import type { DrawCounts, Script } from "./step.ts";
 
 export type Drawn = Pick<Script, "seed" | "readings">;
+
+const noLimits: DrawCounts = [Infinity, Infinity];
 
 export class Draws {
   /** How often the handler has read the time in this run. */
   readingCount = 0;
+  #randomCount = 0;
+  /** The counts at which the values that the handler drew after a later outcome begin. */
+  #limits: DrawCounts = noLimits;
+  /** Gives the random values beyond that limit. */
+  #spare: Random | undefined = undefined;
   #seed: RandomState | undefined;
   #random: Random | undefined = undefined;
   #isSeedNew = false;
@@ -26,7 +33,22 @@ export class Draws {
   }
 
   get hasRandom(): boolean {
-    return this.#random !== undefined;
+    return (this.#random ?? this.#spare) !== undefined;
+  }
+
+  get counts(): DrawCounts {
+    return [this.readingCount, this.#randomCount];
+  }
+
+  /**
+   * Goes on with the values that an earlier run drew after some outcome. That only matters in a retry
+   * with old draws, where one branch may draw more or less than before, and must not shift those of another.
+   * @param limits the counts at the next outcome
+   */
+  continueAt([readings, randoms]: DrawCounts, limits = noLimits): void {
+    while (this.readingCount < readings && this.#at < this.#stored.length) this.#repeat();
+    if (this.#seed !== undefined) while (this.#randomCount < randoms) this.#nextRandom();
+    this.#limits = limits;
   }
 
   /** Whether the handler has drawn anything that is not stored. */
@@ -41,8 +63,9 @@ export class Draws {
 
   /** Returns the next reading of an earlier run, or else `now`. */
   time(now: number): number {
+    if (this.#at < this.#stored.length)
+      return this.readingCount < this.#limits[0] ? this.#repeat() : this.#stored[this.#at]!;
     this.readingCount += 1;
-    if (this.#at < this.#stored.length) return this.#repeat();
     if (this.#new.at(-2) === now) this.#new[this.#new.length - 1]! += 1;
     else this.#new.push(now, 1);
     return now;
@@ -50,6 +73,7 @@ export class Draws {
 
   #repeat(): number {
     const time = this.#stored[this.#at]!;
+    this.readingCount += 1;
     if (++this.#repeatCount === this.#stored[this.#at + 1]) {
       this.#at += 2;
       this.#repeatCount = 0;
@@ -63,7 +87,14 @@ export class Draws {
       this.#seed = [wordOf(source), wordOf(source), wordOf(source), wordOf(source)];
       this.#isSeedNew = true;
     }
-    return (this.#random ??= randomFrom(this.#seed))();
+    if (this.#randomCount < this.#limits[1]) return this.#nextRandom();
+    const [a, b, c, d] = this.#seed;
+    return (this.#spare ??= randomFrom([d, c, b, a]))();
+  }
+
+  #nextRandom(): number {
+    this.#randomCount += 1;
+    return (this.#random ??= randomFrom(this.#seed!))();
   }
 
   /** Returns what has yet to be stored. */

@@ -20,6 +20,8 @@ import {
   emptyScript,
   idOfStep,
   mayStand,
+  noDraws,
+  type DrawCounts,
   type Opening,
   type Request,
   type Script,
@@ -104,6 +106,8 @@ export class Journal {
   /** The steps of the script, and those that this run has added. */
   readonly #steps: Step[];
   #scripted: ReadonlySet<Step> | undefined = undefined;
+  /** For each call of the script, how much the handler had drawn when it saw the outcome of the next. */
+  #limits: ReadonlyMap<Step, DrawCounts | undefined> | undefined = undefined;
   #names: StepNames | undefined = undefined;
   #order: OutcomeOrder | undefined = undefined;
   #keyCounts: Map<EntityName, KeyCounts> | undefined = undefined;
@@ -132,6 +136,9 @@ export class Journal {
     this.#steps = script.steps.slice();
     if (script.steps.length === 0) return;
     this.#scripted = new Set(script.steps);
+    const seen = script.steps.filter(({ kind, seenAt }) => kind === "call" && seenAt > 0);
+    seen.sort((a, b) => a.seenAt - b.seenAt);
+    this.#limits = new Map(seen.map((step, at) => [step, seen[at + 1]?.drawn]));
     for (const { madeAt, seenAt } of script.steps)
       this.#tick = Math.max(this.#tick, madeAt, seenAt);
   }
@@ -229,6 +236,7 @@ export class Journal {
       readingCount: this.draws.readingCount,
       hadRandom: this.draws.hasRandom,
       seenAt: 0,
+      drawn: noDraws,
       effect: isCertain ? "certain" : kind === "stateless" ? "possible" : "none",
       answer: isCertain ? known.answer : undefined,
     };
@@ -246,6 +254,11 @@ export class Journal {
 
   /** Notes how a call has ended. Returns that end as the handler is to see it. */
   answered({ step, mayBeOld }: MadeStep, end: AskEnd): AskEnd {
+    // A retry with old draws keeps the order of the failed run, but gets new answers.
+    if (step.seenAt > 0 && step.effect !== "certain") {
+      this.#unsaved.push(step);
+      this.#hasNews = true;
+    }
     if (end.type === "ok") {
       this.#succeeded(step, end);
       return end;
@@ -291,9 +304,12 @@ export class Journal {
     this.#hasRaced ||= isRaced;
     if (step.seenAt > 0) {
       this.replayedAt = this.#services.platform.clock.now();
+      if (step.kind === "call") this.draws.continueAt(step.drawn, this.#limits?.get(step));
       return;
     }
+    this.draws.continueAt(noDraws);
     step.seenAt = ++this.#tick;
+    step.drawn = this.draws.counts;
     if (this.#unsaved.at(-1) !== step) this.#unsaved.push(step);
     if (this.#fresh?.has(step) === true) this.isBehind = false;
     // The callee's record gives a later run the result of an effect, and a read is made again anyway.

@@ -16,6 +16,8 @@ export class MissingCalls {
   /** The missing calls by key and operation, and those that came after a draw by function and operation. */
   readonly #byTarget = new Map<string, Set<Step>>();
   readonly #drawnByHandler = new Map<string, Set<Step>>();
+  /** The other standing calls that came after a draw and are not made yet, by key and operation. */
+  readonly #drawnOthers = new Map<string, Set<string>>();
   /** The missing calls that a draw may have chosen to make. */
   readonly #chosen = new Set<Step>();
 
@@ -26,6 +28,8 @@ export class MissingCalls {
       this.#all.set(idOfStep(step), step);
       for (const set of this.#setsOf(step)) set.add(step);
     }
+    for (const step of retry.others.filter(followsDraw))
+      setIn(this.#drawnOthers, targetOf(step)).add(idOfStep(step));
   }
 
   get all(): Step[] {
@@ -34,6 +38,7 @@ export class MissingCalls {
 
   made(step: Step): void {
     const id = idOfStep(step);
+    this.#drawnOthers.get(targetOf(step))?.delete(id);
     const expected = this.#all.get(id);
     if (expected === undefined) return;
     this.#all.delete(id);
@@ -52,6 +57,7 @@ export class MissingCalls {
   blamesDraws(request: Request | undefined): boolean {
     if (this.#retry.fallback === undefined) return false;
     if (request === undefined) return this.#chosen.size > 0;
+    if ((this.#drawnOthers.get(targetOf(request))?.size ?? 0) > 0) return true;
     const handler = handlerOf(request);
     if ((this.#drawnByHandler.get(handler)?.size ?? 0) > 0) return true;
     return this.#chosen.size > 0 && !this.#tried.has(handler);
@@ -67,7 +73,7 @@ export class MissingCalls {
   }
 }
 
-function setIn(sets: Map<string, Set<Step>>, name: string): Set<Step> {
+function setIn<T>(sets: Map<string, Set<T>>, name: string): Set<T> {
   let set = sets.get(name);
   if (set === undefined) sets.set(name, (set = new Set()));
   return set;

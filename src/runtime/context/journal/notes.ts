@@ -114,6 +114,7 @@ function writeStep(step: Step): void {
   for (const text of [step.key, step.operation, step.digest]) writer.string(text);
   for (const number of [step.repeat, step.ordinal, step.madeAt, step.readingCount, step.seenAt])
     writer.varint(number);
+  for (const count of step.drawn) writer.varint(count);
   if (error !== undefined) writeError(error);
   else if (step.answer !== undefined) writer.bytes(step.answer as Uint8Array);
 }
@@ -131,6 +132,7 @@ function readStep(from: ByteReader): Step {
     madeAt: from.varint(),
     readingCount: from.varint(),
     seenAt: from.varint(),
+    drawn: [from.varint(), from.varint()],
     hadRandom,
     answer: hasError ? readError(from) : hasAnswer ? from.bytes() : undefined,
   };

@@ -16,7 +16,8 @@ import {
   type Script,
   type Step,
 } from "./step.ts";
-import { failedAt, undosOf, unfinishedOf } from "./undos.ts";
+import { repeatsPerEpoch } from "./step-names.ts";
+import { failedAt, lastingOf, undosOf, unfinishedOf } from "./undos.ts";
 
 /** The next run continues this one, up to its last effect. */
 export function afterInterruption(journal: Journal, stallCount = 0): Opening {
@@ -116,26 +117,39 @@ function retryOf(
       ...unmade.filter((step) => wasOther.has(idOfStep(step))),
     ],
     epochs,
-    fallback: fallbackOf(journal, expected, carried, undone),
+    fallback: fallbackOf(journal, made, unmade, undone),
     tried: [...new Set([...tried, ...(carried.length > 0 ? (before?.tried ?? []) : [])])],
     isExplained: failedAt < Infinity,
     code: codeOf(turn),
   };
 }
 
-/** A run that has failed before it made all expected calls keeps the script that led to those. */
+/**
+ * Returns the failed run up to its last standing effect that came after a draw. The calls that a retry
+ * makes anew keep their place in it, but lose their answers.
+ */
 function fallbackOf(
   journal: Journal,
-  expected: readonly Step[],
-  carried: readonly Step[],
+  made: readonly Step[],
+  unmade: readonly Step[],
   undone: ReadonlySet<EntityName>,
 ): Script | undefined {
-  const earlier = carried.some(followsDraw) ? journal.opening.retry?.fallback : undefined;
-  const needed = new Set([...expected, ...carried].filter(followsDraw));
+  // A run that has failed before it got to such an effect keeps the script that led there.
+  const earlier = unmade.some(followsDraw) ? journal.opening.retry?.fallback : undefined;
+  const needed = new Set([...made, ...unmade].filter(followsDraw));
   const { script } = journal;
   const last = script.steps.findLast((step) => needed.has(step));
   const whole = earlier ?? (last && upTo(script, last));
-  return whole && { ...whole, steps: whole.steps.filter(({ key }) => !undone.has(key)) };
+  if (whole === undefined) return undefined;
+  const lasting = new Set(lastingOf(journal.made).map(({ step }) => idOfStep(step)));
+  const steps = whole.steps.map((step): Step => {
+    if (step.kind !== "call") return step;
+    if (undone.has(step.key))
+      return { ...step, repeat: step.repeat + repeatsPerEpoch, effect: "none", answer: undefined };
+    const isLive = step.effect !== "certain" && lasting.has(idOfStep(step));
+    return isLive ? { ...step, answer: undefined } : step;
+  });
+  return { ...whole, steps };
 }
 
 /** Cuts a script off at the moment when the step `last` was made. */
@@ -146,8 +160,11 @@ function upTo({ steps, seed, readings }: Script, last: Step | undefined): Script
     steps: before.map((step) =>
       step.seenAt > 0 && step.seenAt < last.madeAt ? step : unseen(step),
     ),
-    seed: last.hadRandom ? seed : undefined,
-    readings: firstReadings(readings, last.readingCount),
+    seed: before.some(({ hadRandom }) => hadRandom) ? seed : undefined,
+    readings: firstReadings(
+      readings,
+      before.reduce((most, { readingCount }) => Math.max(most, readingCount), 0),
+    ),
   };
 }
 

@@ -6,7 +6,7 @@
 import { labelOf, type Request, type Retry, type Step } from "./step.ts";
 
 /** The numbers of one epoch of a key. No run makes this many identical calls. */
-const repeatsPerEpoch = 10_000_000;
+export const repeatsPerEpoch = 10_000_000;
 
 class Numbers {
   /** The steps of earlier runs with this label, and how many of them this run has taken. */

@@ -14,6 +14,10 @@ export type StepKind = (typeof stepKinds)[number];
 export const effects = ["none", "possible", "certain"] as const;
 export type Effect = (typeof effects)[number];
 
+/** How often a handler has read the time, and how many random values it has drawn. */
+export type DrawCounts = readonly [readings: number, randoms: number];
+export const noDraws: DrawCounts = [0, 0];
+
 /** What a handler has asked for. */
 export interface Request {
   readonly kind: StepKind;
@@ -38,6 +42,8 @@ export interface Step extends Request {
   readonly hadRandom: boolean;
   /** When the handler saw the outcome, on the counter of `madeAt`; 0 if it has not. */
   seenAt: number;
+  /** How much the handler had drawn when it saw the outcome. */
+  drawn: DrawCounts;
   effect: Effect;
   /** The encoded result or the error of a call. A large result that the callee has recorded is left out. */
   answer: Uint8Array | LatticeError | undefined;
@@ -60,7 +66,7 @@ export interface Retry {
   readonly others: readonly Step[];
   /** How often the effects on each key have been undone. Each time, its calls get new names. */
   readonly epochs: ReadonlyMap<EntityName, number>;
-  /** The failed run up to its last expected call that came after a draw, if there is such a call. */
+  /** What gives a retry the draws of the failed run, if an effect that stands came after one. */
   readonly fallback: Script | undefined;
   /** The functions and operations that the failed run has called without an effect. */
   readonly tried: readonly string[];

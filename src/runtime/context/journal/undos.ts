@@ -12,13 +12,9 @@ import { errorOf, mayStand, targetOf, type Step } from "./step.ts";
  */
 export function failedAt(made: readonly MadeStep[], isRefusal: boolean): number {
   const seen = made.filter(({ step }) => step.seenAt > 0);
-  const lastSuccess = new Map(
-    seen.filter(isSuccess).map(({ step }) => [targetOf(step), step.madeAt]),
-  );
   const effects = seen.map(({ step }) => step).filter(mayStand);
   const firstEffect = new Map(effects.toReversed().map(({ key, madeAt }) => [key, madeAt]));
-  // A call that has succeeded at a later try explains nothing.
-  const lasting = seen.filter(({ step }) => (lastSuccess.get(targetOf(step)) ?? 0) < step.seenAt);
+  const lasting = lastingOf(seen);
   const errors = lasting.filter(({ hasFailed }) => hasFailed);
   const noes = lasting.filter(({ step }) => isNo(step, isRefusal));
   // A setback at a key that the run has changed before may be that of an undo.
@@ -35,8 +31,16 @@ export function failedAt(made: readonly MadeStep[], isRefusal: boolean): number 
   return error ?? no ?? others.find((at) => at !== undefined) ?? Infinity;
 }
 
+/** Leaves out the steps that the handler has tried again with success. */
+export function lastingOf(made: readonly MadeStep[]): MadeStep[] {
+  const successes = made.filter(isSuccess);
+  const lastSuccess = new Map(successes.map(({ step }) => [targetOf(step), step.madeAt]));
+  const lastAt = (step: Step): number => lastSuccess.get(targetOf(step)) ?? 0;
+  return made.filter(({ step }) => step.seenAt === 0 || lastAt(step) < step.seenAt);
+}
+
 function isSuccess({ step, hasFailed }: MadeStep): boolean {
-  return !hasFailed && (step.kind !== "call" || mayStand(step));
+  return step.seenAt > 0 && !hasFailed && (step.kind !== "call" || mayStand(step));
 }
 
 /** Whether an answer may have said no. Any answer that changed nothing may have led to a refusal. */
