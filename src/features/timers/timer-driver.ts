@@ -19,10 +19,11 @@ import { Entity } from "../../state/entity.ts";
 import { noTimers, type EntityTimer } from "../../state/envelope/timers.ts";
 import { HeldTimers } from "./held-timers.ts";
 import { Leases } from "./leases.ts";
-import { aliasRecord, type Work } from "../../runtime/context/work.ts";
+import { keepWork, workUnder, type Work } from "../../runtime/context/work.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
+import { lastingName } from "../../runtime/turns/call-records.ts";
 import type { SendId } from "../../state/envelope/send.ts";
-import { ageOfTimer, callOfTimer, workOfTimer } from "./timer-turn.ts";
+import { ageOfTimer, callOfTimer, nameOfTimer } from "./timer-turn.ts";
 
 /**
  * How long a due timer waits for a handler that this node lacks. The handler may yet be deployed,
@@ -201,22 +202,32 @@ export class TimerDriver {
   }
 
   #drop(task: TimerTask, address: EntityAddress, done: TimerDone): void {
-    const { turns, background, values, clusterNow } = this.#runtime;
-    let ended: Work | undefined;
+    const { turns, background } = this.#runtime;
+    let work: Work;
     turns.runInternal(
       address,
       (draft) => {
-        const work = workOfTimer(task.timer, draft.entity, values);
-        const parked = this.#giveUp(draft, task, address);
-        if (parked === undefined || !work.isKept) return void (ended = work);
-        const send = { caller: outboxCaller(address.name, parked.writer), number: parked.number };
-        draft.recordNote(aliasRecord(send, work, clusterNow()));
+        work = this.#end(draft, task, address);
       },
       (outcome) => {
-        if (outcome.type === "ok" && ended !== undefined) background.end(address.name, ended);
+        if (outcome.type === "ok" && !work.isKept) background.end(address.name, work);
         done(outcome.type === "ok" ? undefined : ownTurnError(outcome));
       },
     );
+  }
+
+  /** Gives a timer up. If it is parked and has a journal, that is kept for its retry. */
+  #end(draft: Draft, task: TimerTask, address: EntityAddress): Work {
+    const { name, functionName } = address;
+    const own = nameOfTimer(task.timer, draft.entity, this.#runtime.values);
+    const work = workUnder(own, draft.entity);
+    const parked = this.#giveUp(draft, task, address);
+    if (parked === undefined || !draft.entity.dedupe.knows(lastingName(work.caller, name)))
+      return work;
+    const send = { caller: outboxCaller(name, parked.writer), number: parked.number };
+    const failed = { functionName, own, work, send, isAccident: true };
+    for (const record of keepWork(this.#runtime, failed)) draft.recordNote(record);
+    return work;
   }
 
   /**

@@ -83,29 +83,30 @@ export function nameOfTrigger(entity: EntityName, trigger: Pick<Trigger, "identi
   return name;
 }
 
-/**
- * Returns the records that keep a failed send or timer for an operator's retry. There are none for other
- * work, or if memory is short.
- */
-export function keepWork(
-  turn: Turn,
-  services: TurnServices,
-  entity: Entity,
-  isAccident: boolean,
-): EndedCall[] {
-  const { trigger, metadata } = turn.request;
-  const isSend = metadata.outbox && metadata.path === "";
-  const isKept = isSend || (isAccident && trigger?.isKeptIfFailed === true);
-  if (!isKept || !isUpgraded(services)) return [];
-  const [own, work] = [ownNameOf(turn), workOf(turn, entity)];
+/** A send or a timer that has failed, and is kept for an operator. */
+interface FailedWork {
+  readonly functionName: string;
+  /** The name of the send or timer. */
+  readonly own: WorkName;
+  readonly work: Work;
+  /** The name of the failed send that the operator sees, which a timer has become. */
+  readonly send: WorkName;
+  /** Whether its handler has thrown, rather than refused. */
+  readonly isAccident: boolean;
+}
+
+/** Returns the records that let a retry find failed work, and marks it as kept, unless memory is short. */
+export function keepWork(services: TurnServices, failed: FailedWork): EndedCall[] {
+  const { own, work, send } = failed;
+  if (!isUpgraded(services)) return [];
   const now = clusterMs(services);
-  if (work.isKept) return [aliasRecord(own, work, now)];
-  if ((services.store.retryFill ?? 0) > fillMax[isAccident ? "accident" : "refusal"]) {
-    warnOnce(services.platform.logger, turn.operation.function.name, noRoomWarning);
+  if (work.isKept) return [aliasRecord(send, work, now)];
+  if ((services.store.retryFill ?? 0) > fillMax[failed.isAccident ? "accident" : "refusal"]) {
+    warnOnce(services.platform.logger, failed.functionName, noRoomWarning);
     return [];
   }
   work.isKept = true;
-  return [aliasRecord(own, work, now), markRecord(markName(own.caller), own.number, now)];
+  return [aliasRecord(send, work, now), markRecord(markName(own.caller), own.number, now)];
 }
 
 const noRoomWarning =

@@ -116,8 +116,6 @@ export interface Trigger {
    * rises, and the earlier turns are over.
    */
   readonly identity: readonly (string | number)[];
-  /** Whether the turn becomes a failed send if its handler throws. */
-  readonly isKeptIfFailed?: boolean;
 }
 
 /** A handle for cancelling a submitted call. */

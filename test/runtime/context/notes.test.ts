@@ -49,6 +49,7 @@ const retry = fc.record(
     fallback: maybe(script),
     tried: fc.array(text),
     isExplained: fc.boolean(),
+    fallbackLevel: fc.nat(2),
     code: count,
   },
   plain,

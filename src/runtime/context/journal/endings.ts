@@ -5,7 +5,7 @@ import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import { isFinal } from "../../outbox/redelivery.ts";
 import { accidental, isDeliberate } from "../../turns/deliberate-refusal.ts";
 import { turnError } from "../../turns/turn-failures.ts";
-import { isBackgroundWork } from "../../turns/turn-request.ts";
+import { isBackgroundWork, isUnattended } from "../../turns/turn-request.ts";
 import type { TurnServices } from "../../turns/turn-services.ts";
 import type { Turn } from "../../turns/turn.ts";
 import { keepWork } from "../work.ts";
@@ -72,13 +72,21 @@ export function endFailedRun(
 ): EndedCall[] | Opening {
   const journal = turn.hasRun ? lastJournalOf(turn, services, entity) : undefined;
   if (journal === undefined) return [];
-  const opening = isWorthClosing(journal, error) ? openingAfter(turn, journal, error) : undefined;
-  const hasUndone = journal.opening.isUndoing && opening?.isUndoing === false;
-  if (hasUndone && !journal.hasReturned) return opening;
-  const records = opening === undefined ? [] : journal.close(opening);
   const isAccident = !isDeliberate(error);
-  if (!isFinal(error) || !mustBeKept(journal, isAccident)) return records;
-  return [...records, ...keepWork(turn, services, entity, isAccident)];
+  const isKept = isFinal(error) && isUnattended(turn.request) && mustBeKept(journal, isAccident);
+  if (!isKept && !isWorthClosing(journal, error)) return [];
+  const opening = openingAfter(turn, journal, error);
+  if (journal.opening.isUndoing && !opening.isUndoing && !journal.hasReturned) return opening;
+  const records = journal.close(opening);
+  return isKept ? [...records, ...recordsOfSend(turn, services, isAccident)] : records;
+}
+
+/** Keeps a failed send for an operator's retry. A trigger is kept by its feature. */
+function recordsOfSend(turn: Turn, services: TurnServices, isAccident: boolean): EndedCall[] {
+  const { metadata: own, address } = turn.request;
+  if (!own.outbox || own.path !== "") return [];
+  const { functionName } = address;
+  return keepWork(services, { functionName, own, work: turn.work!, send: own, isAccident });
 }
 
 function openingAfter(turn: Turn, journal: Journal, error: LatticeError): Opening {

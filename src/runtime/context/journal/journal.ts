@@ -21,7 +21,6 @@ import {
   idOfStep,
   mayStand,
   noDraws,
-  type DrawCounts,
   type Opening,
   type Request,
   type Script,
@@ -106,8 +105,6 @@ export class Journal {
   /** The steps of the script, and those that this run has added. */
   readonly #steps: Step[];
   #scripted: ReadonlySet<Step> | undefined = undefined;
-  /** For each call of the script, how much the handler had drawn when it saw the outcome of the next. */
-  #limits: ReadonlyMap<Step, DrawCounts | undefined> | undefined = undefined;
   #names: StepNames | undefined = undefined;
   #order: OutcomeOrder | undefined = undefined;
   #keyCounts: Map<EntityName, KeyCounts> | undefined = undefined;
@@ -136,9 +133,6 @@ export class Journal {
     this.#steps = script.steps.slice();
     if (script.steps.length === 0) return;
     this.#scripted = new Set(script.steps);
-    const seen = script.steps.filter(({ kind, seenAt }) => kind === "call" && seenAt > 0);
-    seen.sort((a, b) => a.seenAt - b.seenAt);
-    this.#limits = new Map(seen.map((step, at) => [step, seen[at + 1]?.drawn]));
     for (const { madeAt, seenAt } of script.steps)
       this.#tick = Math.max(this.#tick, madeAt, seenAt);
   }
@@ -247,8 +241,8 @@ export class Journal {
 
   #makeOrder(): OutcomeOrder {
     const { timers } = this.#services.platform;
-    return new OutcomeOrder(this.#turn, timers, this.opening.script.steps, (step, isRaced) =>
-      this.#seen(step, isRaced),
+    return new OutcomeOrder(this.#turn, timers, this.opening.script.steps, (...outcome) =>
+      this.#seen(...outcome),
     );
   }
 
@@ -300,11 +294,11 @@ export class Journal {
     this.#order!.arrived(place, deliver);
   }
 
-  #seen(step: Step, isRaced: boolean): void {
+  #seen(step: Step, isRaced: boolean, next: Step | undefined): void {
     this.#hasRaced ||= isRaced;
     if (step.seenAt > 0) {
       this.replayedAt = this.#services.platform.clock.now();
-      if (step.kind === "call") this.draws.continueAt(step.drawn, this.#limits?.get(step));
+      this.draws.continueAt(step.drawn, next?.seenAt ? next.drawn : undefined);
       return;
     }
     this.draws.continueAt(noDraws);

@@ -16,8 +16,8 @@ export class MissingCalls {
   /** The missing calls by key and operation, and those that came after a draw by function and operation. */
   readonly #byTarget = new Map<string, Set<Step>>();
   readonly #drawnByHandler = new Map<string, Set<Step>>();
-  /** The other standing calls that came after a draw and are not made yet, by key and operation. */
-  readonly #drawnOthers = new Map<string, Set<string>>();
+  /** All standing calls that came after a draw and are not made yet, by key and operation. */
+  readonly #drawnByTarget = new Map<string, Set<string>>();
   /** The missing calls that a draw may have chosen to make. */
   readonly #chosen = new Set<Step>();
 
@@ -28,8 +28,8 @@ export class MissingCalls {
       this.#all.set(idOfStep(step), step);
       for (const set of this.#setsOf(step)) set.add(step);
     }
-    for (const step of retry.others.filter(followsDraw))
-      setIn(this.#drawnOthers, targetOf(step)).add(idOfStep(step));
+    for (const step of [...retry.expected, ...retry.others].filter(followsDraw))
+      setIn(this.#drawnByTarget, targetOf(step)).add(idOfStep(step));
   }
 
   get all(): Step[] {
@@ -38,7 +38,7 @@ export class MissingCalls {
 
   made(step: Step): void {
     const id = idOfStep(step);
-    this.#drawnOthers.get(targetOf(step))?.delete(id);
+    this.#drawnByTarget.get(targetOf(step))?.delete(id);
     const expected = this.#all.get(id);
     if (expected === undefined) return;
     this.#all.delete(id);
@@ -55,9 +55,14 @@ export class MissingCalls {
    * @param request a new call, or `undefined` if the handler has returned
    */
   blamesDraws(request: Request | undefined): boolean {
-    if (this.#retry.fallback === undefined) return false;
+    const { fallback, fallbackLevel } = this.#retry;
+    if (fallback === undefined || fallbackLevel === 2) return false;
+    if (request !== undefined && this.#drawnByTarget.get(targetOf(request))?.size) return true;
+    return fallbackLevel === 0 && this.#suspectsDraws(request);
+  }
+
+  #suspectsDraws(request: Request | undefined): boolean {
     if (request === undefined) return this.#chosen.size > 0;
-    if ((this.#drawnOthers.get(targetOf(request))?.size ?? 0) > 0) return true;
     const handler = handlerOf(request);
     if ((this.#drawnByHandler.get(handler)?.size ?? 0) > 0) return true;
     return this.#chosen.size > 0 && !this.#tried.has(handler);

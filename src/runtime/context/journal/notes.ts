@@ -69,6 +69,7 @@ function readOpening(from: ByteReader): Opening {
 
 function writeRetry(retry: Retry): void {
   writeFlags(retry.isExplained, retry.fallback !== undefined);
+  writer.u8(retry.fallbackLevel);
   writer.f64(retry.code);
   writeList(retry.expected, writeStep);
   writeList(retry.others, writeStep);
@@ -84,6 +85,7 @@ function readRetry(from: ByteReader): Retry {
   const [isExplained, hasFallback] = readFlags(from);
   return {
     isExplained,
+    fallbackLevel: from.u8(),
     code: from.f64(),
     expected: readList(from, readStep),
     others: readList(from, readStep),

@@ -11,6 +11,7 @@ import {
   idOfStep,
   labelOf,
   mayStand,
+  targetOf,
   type Opening,
   type Retry,
   type Script,
@@ -51,14 +52,29 @@ export function afterFailure(turn: Turn, journal: Journal, isRefusal: boolean): 
   };
 }
 
-/** The next run repeats the draws of the failed run, because the new ones would change its effects. */
+/**
+ * The next run repeats the draws of the failed run, because the new ones would change its effects. If that
+ * has not helped, a new answer has led the handler another way, and it gets the old answers too.
+ */
 export function withOldDraws(journal: Journal): Opening {
   const retry = journal.opening.retry!;
   const expected = new Set(retry.expected.map(idOfStep));
   const standing = [...unmadeCalls(journal), ...madeCalls(journal)];
   const others = standing.filter((step) => !expected.has(idOfStep(step)));
-  const opening = retrying(journal, { ...retry, others, fallback: undefined });
-  return { ...opening, script: retry.fallback! };
+  const fallbackLevel = retry.fallbackLevel + 1;
+  const opening = retrying(journal, { ...retry, others, fallbackLevel });
+  const script = retry.fallback!;
+  return { ...opening, script: fallbackLevel === 1 ? withoutAnswers(script) : script };
+}
+
+/** Drops the answers that changed nothing, apart from those of a poll that ended with an effect. */
+function withoutAnswers(script: Script): Script {
+  const effects = script.steps.filter(mayStand);
+  const endedAt = new Map(effects.map((step) => [targetOf(step), step.madeAt]));
+  const isLive = (step: Step): boolean =>
+    step.effect === "none" && (endedAt.get(targetOf(step)) ?? 0) < step.madeAt;
+  const steps = script.steps.map((step) => (isLive(step) ? { ...step, answer: undefined } : step));
+  return { ...script, steps };
 }
 
 /**
@@ -73,10 +89,21 @@ export function afterLateUndo(turn: Turn, journal: Journal): Opening | undefined
   for (const { step, isRepeated } of calls) if (!isRepeated) repeated.delete(step.key);
   const undos = missing.filter(({ key }) => repeated.has(key));
   if (undos.length === 0) return undefined;
-  const retry = retryOf(turn, journal, Infinity, new Set(undos.map(({ key }) => key)));
+  const undone = new Set(undos.map(({ key }) => key));
+  const retry = retryOf(turn, journal, Infinity, undone);
+  // The next run is to do what this one has done, and nothing else is expected of it.
+  const made = new Set(calls.map(({ step }) => idOfStep(step)));
   const gone = new Set(undos.map(idOfStep));
-  const expected = retry.expected.filter((step) => !gone.has(idOfStep(step)));
-  return retrying(journal, { ...retry, expected });
+  const unmade = retry.expected.filter((step) => !made.has(idOfStep(step)));
+  return {
+    ...retrying(journal, {
+      ...retry,
+      expected: retry.expected.filter((step) => made.has(idOfStep(step))),
+      others: [...retry.others, ...unmade.filter((step) => !gone.has(idOfStep(step)))],
+      fallback: undefined,
+    }),
+    script: asRetried(journal, journal.script, Infinity, undone),
+  };
 }
 
 /** The next run begins as if it were the first. */
@@ -105,6 +132,7 @@ function retryOf(
   const wasOther = new Set(before?.others.map(idOfStep));
   const carried = unmade.filter((step) => !wasOther.has(idOfStep(step)));
   const expected = made.filter(isExpected);
+  const fallback = fallbackOf(journal, made, unmade);
   const epochs = new Map(before?.epochs);
   for (const key of undone) epochs.set(key, (epochs.get(key) ?? 0) + 1);
   const tried = journal.made.flatMap(({ step }) =>
@@ -117,39 +145,45 @@ function retryOf(
       ...unmade.filter((step) => wasOther.has(idOfStep(step))),
     ],
     epochs,
-    fallback: fallbackOf(journal, made, unmade, undone),
+    fallback: fallback && asRetried(journal, fallback, failedAt, undone),
+    fallbackLevel: 0,
     tried: [...new Set([...tried, ...(carried.length > 0 ? (before?.tried ?? []) : [])])],
     isExplained: failedAt < Infinity,
     code: codeOf(turn),
   };
 }
 
-/**
- * Returns the failed run up to its last standing effect that came after a draw. The calls that a retry
- * makes anew keep their place in it, but lose their answers.
- */
+/** Returns the failed run up to its last standing effect that came after a draw. */
 function fallbackOf(
-  journal: Journal,
+  { script, opening }: Journal,
   made: readonly Step[],
   unmade: readonly Step[],
-  undone: ReadonlySet<EntityName>,
 ): Script | undefined {
   // A run that has failed before it got to such an effect keeps the script that led there.
-  const earlier = unmade.some(followsDraw) ? journal.opening.retry?.fallback : undefined;
+  const earlier = unmade.some(followsDraw) ? opening.retry?.fallback : undefined;
   const needed = new Set([...made, ...unmade].filter(followsDraw));
-  const { script } = journal;
   const last = script.steps.findLast((step) => needed.has(step));
-  const whole = earlier ?? (last && upTo(script, last));
-  if (whole === undefined) return undefined;
-  const lasting = new Set(lastingOf(journal.made).map(({ step }) => idOfStep(step)));
-  const steps = whole.steps.map((step): Step => {
-    if (step.kind !== "call") return step;
-    if (undone.has(step.key))
+  return earlier ?? (last && upTo(script, last));
+}
+
+/** The calls that a retry must make anew keep their place in a script, but lose their answers. */
+function asRetried(
+  journal: Journal,
+  script: Script,
+  failedAt: number,
+  undone: ReadonlySet<EntityName>,
+): Script {
+  const failures = lastingOf(journal.made).filter(
+    ({ step, hasFailed }) => hasFailed || step.seenAt === failedAt,
+  );
+  const failed = new Set(failures.map(({ step }) => idOfStep(step)));
+  const steps = script.steps.map((step): Step => {
+    if (step.kind === "call" && undone.has(step.key))
       return { ...step, repeat: step.repeat + repeatsPerEpoch, effect: "none", answer: undefined };
-    const isLive = step.effect !== "certain" && lasting.has(idOfStep(step));
+    const isLive = step.effect !== "certain" && failed.has(idOfStep(step));
     return isLive ? { ...step, answer: undefined } : step;
   });
-  return { ...whole, steps };
+  return { ...script, steps };
 }
 
 /** Cuts a script off at the moment when the step `last` was made. */

@@ -27,10 +27,17 @@ export class Place implements QueueItem {
   }
 }
 
+/**
+ * Is told of each outcome just before the handler.
+ * @param isRaced whether other steps are open
+ * @param next the open step whose outcome comes next, if that is known
+ */
+type Seen = (step: Step, isRaced: boolean, next: Step | undefined) => void;
+
 export class OutcomeOrder {
   readonly #turn: Turn;
   readonly #timers: Pick<Timers, "defer">;
-  readonly #seen: (step: Step, isRaced: boolean) => void;
+  readonly #seen: Seen;
   /** The open steps that have a recorded rank, and those whose outcome has arrived. */
   readonly #queue = new DueQueue<Place>();
   /** The recorded ranks that the handler has not passed yet, in falling order. */
@@ -39,13 +46,7 @@ export class OutcomeOrder {
   #openCount = 0;
   #isScheduled = false;
 
-  /** @param seen is told of each outcome just before the handler, and whether other steps were open */
-  constructor(
-    turn: Turn,
-    timers: Pick<Timers, "defer">,
-    recorded: readonly Step[],
-    seen: (step: Step, isRaced: boolean) => void,
-  ) {
+  constructor(turn: Turn, timers: Pick<Timers, "defer">, recorded: readonly Step[], seen: Seen) {
     this.#turn = turn;
     this.#timers = timers;
     this.#seen = seen;
@@ -95,7 +96,7 @@ export class OutcomeOrder {
     this.#queue.remove(place);
     while (this.#recorded.length > 0 && this.#recorded.at(-1)! <= place.wakeAt)
       this.#recorded.pop();
-    this.#seen(place.step, --this.#openCount > 0);
+    this.#seen(place.step, --this.#openCount > 0, this.#queue.first?.step);
     deliver();
     if (this.#queue.length > 0) this.#schedule();
   };

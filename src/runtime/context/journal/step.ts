@@ -68,6 +68,8 @@ export interface Retry {
   readonly epochs: ReadonlyMap<EntityName, number>;
   /** What gives a retry the draws of the failed run, if an effect that stands came after one. */
   readonly fallback: Script | undefined;
+  /** What the retry has had to take from the fallback: 0 nothing, 1 the draws, 2 also the answers. */
+  readonly fallbackLevel: number;
   /** The functions and operations that the failed run has called without an effect. */
   readonly tried: readonly string[];
   /** Whether the outcome of some step explains the failure. */
