@@ -226,6 +226,7 @@ export class NodeCall
       this.#ended({ code: "not_sent", indeterminate: false, retryAfterMs: 0 }, why);
       return;
     }
+    this.retry ||= this.wasSent;
     this.wasSent = true;
     this.settled = this.#request.numbers.settled;
     this.received = this.#received();
@@ -236,7 +237,6 @@ export class NodeCall
       const id = this.#owner.send(target, this.#message(), this);
       if (id !== undefined) this.#remoteId = id;
     }
-    this.retry = true;
   }
 
   #received(): number {

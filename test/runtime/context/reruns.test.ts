@@ -83,5 +83,6 @@ test("an idempotency key that is used again does not replace the first call's ti
   await shop.run("idempotency key");
   await shop.cluster.advance(15 * minuteMs);
   await shop.run("idempotency key");
-  assert.equal(new Set(await shop.results()).size, 2);
+  const ids = await shop.results();
+  assert.deepEqual([ids.length, new Set(ids).size], [2, 2]);
 });

@@ -18,6 +18,7 @@ import { OutcomeOrder, type Place } from "./outcome-order.ts";
 import { StepNames } from "./step-names.ts";
 import {
   emptyScript,
+  followsDraw,
   idOfStep,
   mayStand,
   noDraws,
@@ -98,6 +99,8 @@ export class Journal {
   replayedAt = -Infinity;
   /** Whether the handler has returned, so that nothing it did was a response to its own failure. */
   hasReturned = false;
+  /** What the handler has thrown, once it has. */
+  thrown: unknown = undefined;
   /** How many calls wait because they differ from those of an earlier run (`../changed-ask.ts`). */
   changedCount = 0;
   readonly #turn: Turn;
@@ -112,6 +115,8 @@ export class Journal {
   #unsaved: Step[] = [];
   /** The calls whose answers prove that no earlier run has got past them. */
   #fresh: Set<Step> | undefined = undefined;
+  /** The calls of a retry that came after a draw, and that do not stand from a failed run. */
+  readonly #newCalls: Step[] = [];
   #hasNews = false;
   #hasRaced = false;
   #tick = 0;
@@ -158,9 +163,9 @@ export class Journal {
   get mayHaveTwin(): boolean {
     const turn = this.#turn;
     if (this.isRerun || turn.request.retry) return true;
-    const { number, outbox, chain } = turn.request.metadata;
-    // A client marks its repetitions, and so does a handler, but other work cannot tell.
-    if (chain.length > 0 || (number !== 0 && !outbox)) return false;
+    const { number, chain } = turn.request.metadata;
+    // Clients, outboxes and handlers mark their repetitions. Triggers and idempotency keys cannot.
+    if (chain.length > 0 || number !== 0) return false;
     const { deadlineMs } = turn.operation.function.settings;
     return this.#services.store.hasTakenOver?.(turn.request.address, deadlineMs) === true;
   }
@@ -171,7 +176,13 @@ export class Journal {
    */
   blamesDraws(request: Request | undefined): boolean {
     const hasDrawn = this.draws.readingCount > 0 || this.draws.hasRandom;
-    return hasDrawn && this.missing?.blamesDraws(request) === true;
+    return hasDrawn && this.missing?.blamesDraws(request) === true && !this.usesNewDraws;
+  }
+
+  /** Whether a retry has had an effect that its own draws may have shaped, which old draws would double. */
+  get usesNewDraws(): boolean {
+    if ((this.opening.retry?.fallbackLevel ?? 0) > 0) return false;
+    return this.#newCalls.some(mayStand);
   }
 
   countsOf(key: EntityName): KeyCounts {
@@ -206,7 +217,11 @@ export class Journal {
     const mayBeOld = isRepeated ? known.effect !== "none" : this.isBehind;
     if (isCall) this.#beginCall(step, isScripted);
     this.#order ??= this.#makeOrder();
-    const made = new MadeStep(this.#order.add(step), isRepeated, mayBeOld);
+    const made = new MadeStep(
+      this.#order.add(step, isRepeated ? known.seenAt : 0),
+      isRepeated,
+      mayBeOld,
+    );
     this.made.push(made);
     return made;
   }
@@ -215,6 +230,7 @@ export class Journal {
     this.missing?.made(step);
     this.hasAdvanced ||= !isScripted;
     if (step.effect === "none" && step.answer === undefined) step.effect = "possible";
+    if (this.missing?.isNew(step) === true && followsDraw(step)) this.#newCalls.push(step);
   }
 
   #addStep({ kind, key, operation, digest }: Request, known: Step | number, ordinal: number): Step {

@@ -12,6 +12,7 @@ import {
 export class MissingCalls {
   readonly #retry: Retry;
   readonly #tried: ReadonlySet<string>;
+  readonly #standing: ReadonlySet<string>;
   readonly #all = new Map<string, Step>();
   /** The missing calls by key and operation, and those that came after a draw by function and operation. */
   readonly #byTarget = new Map<string, Set<Step>>();
@@ -24,6 +25,7 @@ export class MissingCalls {
   constructor(retry: Retry) {
     this.#retry = retry;
     this.#tried = new Set(retry.tried);
+    this.#standing = new Set([...retry.expected, ...retry.others].map(idOfStep));
     for (const step of retry.expected) {
       this.#all.set(idOfStep(step), step);
       for (const set of this.#setsOf(step)) set.add(step);
@@ -34,6 +36,10 @@ export class MissingCalls {
 
   get all(): Step[] {
     return [...this.#all.values()];
+  }
+
+  isNew(step: Step): boolean {
+    return !this.#standing.has(idOfStep(step));
   }
 
   made(step: Step): void {

@@ -18,7 +18,7 @@ import {
   type Step,
 } from "./step.ts";
 import { repeatsPerEpoch } from "./step-names.ts";
-import { failedAt, lastingOf, undosOf, unfinishedOf } from "./undos.ts";
+import { failedAt, isRead, lastingOf, thrownAt, undosOf, unfinishedOf } from "./undos.ts";
 
 /** The next run continues this one, up to its last effect. */
 export function afterInterruption(journal: Journal, stallCount = 0): Opening {
@@ -125,9 +125,10 @@ function retryOf(
   const before = journal.opening.retry;
   const made = madeCalls(journal).filter(({ key }) => !undone.has(key));
   const succeeded = new Set(made.filter(({ effect }) => effect === "certain").map(labelOf));
+  const expectedUntil = thrownAt(journal) ?? failedAt;
   // A retry is given the call that has succeeded, and so never gets to the tries before it.
   const isExpected = (step: Step): boolean =>
-    step.madeAt < failedAt && (step.effect === "certain" || !succeeded.has(labelOf(step)));
+    step.madeAt < expectedUntil && (step.effect === "certain" || !succeeded.has(labelOf(step)));
   const unmade = unmadeCalls(journal);
   const wasOther = new Set(before?.others.map(idOfStep));
   const carried = unmade.filter((step) => !wasOther.has(idOfStep(step)));
@@ -135,9 +136,7 @@ function retryOf(
   const fallback = fallbackOf(journal, made, unmade);
   const epochs = new Map(before?.epochs);
   for (const key of undone) epochs.set(key, (epochs.get(key) ?? 0) + 1);
-  const tried = journal.made.flatMap(({ step }) =>
-    step.kind === "call" && (step.effect === "none" || undone.has(step.key)) ? handlerOf(step) : [],
-  );
+  const tried = journal.made.flatMap(({ step }) => (isRead(step) ? handlerOf(step) : []));
   return {
     expected: [...expected, ...carried],
     others: [
@@ -155,12 +154,12 @@ function retryOf(
 
 /** Returns the failed run up to its last standing effect that came after a draw. */
 function fallbackOf(
-  { script, opening }: Journal,
+  { script, opening, usesNewDraws }: Journal,
   made: readonly Step[],
   unmade: readonly Step[],
 ): Script | undefined {
   // A run that has failed before it got to such an effect keeps the script that led there.
-  const earlier = unmade.some(followsDraw) ? opening.retry?.fallback : undefined;
+  const earlier = unmade.some(followsDraw) && !usesNewDraws ? opening.retry?.fallback : undefined;
   const needed = new Set([...made, ...unmade].filter(followsDraw));
   const last = script.steps.findLast((step) => needed.has(step));
   return earlier ?? (last && upTo(script, last));

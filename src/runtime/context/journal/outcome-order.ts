@@ -20,9 +20,12 @@ export class Place implements QueueItem {
   /** Passes the outcome of a sleep to the handler before its time. */
   hurry: (() => void) | undefined = undefined;
   readonly step: Step;
+  /** When a failed run saw the result that its retry is given, or 0. */
+  readonly seenBefore: number;
 
-  constructor(step: Step) {
+  constructor(step: Step, seenBefore: number) {
     this.step = step;
+    this.seenBefore = seenBefore;
     this.wakeAt = step.seenAt;
   }
 }
@@ -54,8 +57,8 @@ export class OutcomeOrder {
     this.#lastRank = this.#recorded[0] ?? 0;
   }
 
-  add(step: Step): Place {
-    const place = new Place(step);
+  add(step: Step, seenBefore: number): Place {
+    const place = new Place(step, seenBefore);
     this.#openCount += 1;
     if (step.seenAt > 0) {
       this.#queue.add(place);
@@ -68,7 +71,9 @@ export class OutcomeOrder {
   arrived(place: Place, deliver: () => void): void {
     place.deliver = deliver;
     if (place.wakeAt === 0) {
-      place.wakeAt = ++this.#lastRank;
+      // Results that stand from a failed run keep their order, between this rank and the next.
+      const { seenBefore } = place;
+      place.wakeAt = seenBefore > 0 ? this.#lastRank + 1 - 1 / seenBefore : ++this.#lastRank;
       this.#queue.add(place);
     }
     this.#schedule();

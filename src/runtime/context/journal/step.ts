@@ -70,7 +70,7 @@ export interface Retry {
   readonly fallback: Script | undefined;
   /** What the retry has had to take from the fallback: 0 nothing, 1 the draws, 2 also the answers. */
   readonly fallbackLevel: number;
-  /** The functions and operations that the failed run has called without an effect. */
+  /** The functions and operations that the failed run has only read from, whatever their input was. */
   readonly tried: readonly string[];
   /** Whether the outcome of some step explains the failure. */
   readonly isExplained: boolean;

@@ -3,7 +3,7 @@
  * say so, and this goes by the outcomes that it has seen.
  */
 import { decodeValue } from "../../../codec/value-bytes.ts";
-import type { MadeStep } from "./journal.ts";
+import type { Journal, MadeStep } from "./journal.ts";
 import { errorOf, mayStand, targetOf, type Step } from "./step.ts";
 
 /**
@@ -41,6 +41,18 @@ export function lastingOf(made: readonly MadeStep[]): MadeStep[] {
 
 function isSuccess({ step, hasFailed }: MadeStep): boolean {
   return step.seenAt > 0 && !hasFailed && (step.kind !== "call" || mayStand(step));
+}
+
+/** Returns when the handler saw the error that it has thrown, if that is the error of one of its calls. */
+export function thrownAt({ made, thrown }: Journal): number | undefined {
+  return made.find(
+    ({ step }) => step.seenAt > 0 && thrown !== undefined && errorOf(step) === thrown,
+  )?.step.seenAt;
+}
+
+/** Whether a call has changed nothing, and has not said no either. */
+export function isRead(step: Step): boolean {
+  return isNo(step, true) && !isNo(step, false);
 }
 
 /** Whether an answer may have said no. Any answer that changed nothing may have led to a refusal. */
