@@ -752,9 +752,9 @@ export class Turns implements TurnWatcher, TurnEnds {
         });
       },
       (error: unknown) => {
-        this.#enter(turn, () => {
-          runner.fail(turn, error);
-        });
+        const fail = (): void => this.#enter(turn, () => runner.fail(turn, error));
+        if (turn.journal === undefined) fail();
+        else turn.journal.beforeFailure(fail);
       },
     );
   }

@@ -50,6 +50,7 @@ const retry = fc.record(
     tried: fc.array(text),
     isExplained: fc.boolean(),
     fallbackLevel: fc.nat(2),
+    mayNeedNewTime: fc.boolean(),
     code: count,
   },
   plain,

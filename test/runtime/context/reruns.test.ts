@@ -82,7 +82,10 @@ test("an idempotency key that is used again does not replace the first call's ti
   );
   await shop.run("idempotency key");
   await shop.cluster.advance(15 * minuteMs);
+  // The key drops its expired records with its next change.
+  await shop.handle.task();
+  await shop.cluster.advance(minuteMs);
   await shop.run("idempotency key");
   const ids = await shop.results();
-  assert.deepEqual([ids.length, new Set(ids).size], [2, 2]);
+  assert.deepEqual([ids.length, new Set(ids).size], [3, 3]);
 });

@@ -158,20 +158,17 @@ test("two changes of one key before a bug are no undo, even after a poll", async
 });
 
 test("an undo whose outcome is unknown is finished before the retry", async (t) => {
-  let isCutShort = true;
   const shop = await openShop(t, async (ctx) => {
     await ctx.get(account, "from").add(-10);
     try {
       await ctx.get(account, "to").add(10);
     } catch (error) {
-      const refund = ctx.get(account, "from").add(10);
-      if (!isCutShort) await refund;
+      void ctx.get(account, "from").add(10);
       throw error;
     }
   });
   await shop.close("to");
   await shop.run("task");
-  isCutShort = false;
   await shop.close("to", false);
   await shop.retry("task");
   assert.deepEqual(await Promise.all(["from", "to"].map(shop.entries)), [[-10, 10, -10], [10]]);

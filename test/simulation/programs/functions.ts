@@ -177,7 +177,7 @@ export function functionsOf(product: typeof main, program: Program, world: World
 
   async function take(
     ctx: Pick<Context, "state" | "callId"> & { sleep(ms: number): Promise<void> },
-    { tag, value = null, holdMs, opensAt = 0 }: Input,
+    { tag, value = null, holdMs, opensAt = -Infinity }: Input,
   ): Promise<number | false> {
     if (world.now() < opensAt) return false;
     if (ctx.callId !== undefined) world.callIds.push({ tag, value, id: ctx.callId });

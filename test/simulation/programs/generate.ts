@@ -188,7 +188,8 @@ class JobWriter {
       case "fan":
         return [this.#fan()];
       case "if": {
-        const tests = ["last % 2 === 0", `await run.isOpen(${this.#soon()})`];
+        const isOpen = `await run.isOpen(${this.#soon()})`;
+        const tests = this.#opensAt === undefined ? ["last % 2 === 0", isOpen] : [isOpen];
         if (this.#sources.length > 0) tests.push("ctx.random() < 0.5");
         return [{ type: "if", test: dice.pick(tests), blocks: [inner(), inner()] }];
       }

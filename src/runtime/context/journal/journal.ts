@@ -117,6 +117,7 @@ export class Journal {
   #fresh: Set<Step> | undefined = undefined;
   /** The calls of a retry that came after a draw, and that do not stand from a failed run. */
   readonly #newCalls: Step[] = [];
+  #fail: (() => void) | undefined = undefined;
   #hasNews = false;
   #hasRaced = false;
   #tick = 0;
@@ -176,13 +177,28 @@ export class Journal {
    */
   blamesDraws(request: Request | undefined): boolean {
     const hasDrawn = this.draws.readingCount > 0 || this.draws.hasRandom;
-    return hasDrawn && this.missing?.blamesDraws(request) === true && !this.usesNewDraws;
+    if (!hasDrawn || this.missing?.blamesDraws(request) !== true) return false;
+    return this.hasOldDraws || !this.hasNewEffects;
   }
 
-  /** Whether a retry has had an effect that its own draws may have shaped, which old draws would double. */
-  get usesNewDraws(): boolean {
-    if ((this.opening.retry?.fallbackLevel ?? 0) > 0) return false;
+  /** Whether this run is a retry that has gone back to the draws of the failed run. */
+  get hasOldDraws(): boolean {
+    return (this.opening.retry?.fallbackLevel ?? 0) > 0;
+  }
+
+  /** Whether a retry has had an effect that its own draws may have shaped, which other draws would double. */
+  get hasNewEffects(): boolean {
     return this.#newCalls.some(mayStand);
+  }
+
+  /**
+   * Calls `fail` once a run that has thrown may end. One that is to finish an undo first waits for its open
+   * calls, because the handler may never await them.
+   */
+  beforeFailure(fail: () => void): void {
+    if (!this.opening.isUndoing || !this.#turn.isAsking) return fail();
+    this.#order?.stop();
+    this.#fail = fail;
   }
 
   countsOf(key: EntityName): KeyCounts {
@@ -308,6 +324,10 @@ export class Journal {
   /** Reports that a step has its outcome. `deliver` is called when the handler may see it. */
   arrived({ place }: MadeStep, deliver: () => void): void {
     this.#order!.arrived(place, deliver);
+    const fail = this.#fail;
+    if (fail === undefined || this.#turn.isAsking) return;
+    this.#fail = undefined;
+    void Promise.resolve().then(fail);
   }
 
   #seen(step: Step, isRaced: boolean, next: Step | undefined): void {

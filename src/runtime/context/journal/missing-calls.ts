@@ -78,8 +78,9 @@ export class MissingCalls {
     const sets = [setIn(this.#byTarget, targetOf(step))];
     if (followsDraw(step)) sets.push(setIn(this.#drawnByHandler, handlerOf(step)));
     // If no step explains the failure, the time may have caused it, and the call may only have logged that.
-    if (step.hadRandom || (step.readingCount > 0 && this.#retry.isExplained))
-      sets.push(this.#chosen);
+    const { isExplained, mayNeedNewTime } = this.#retry;
+    const suspectsTime = step.readingCount > 0 && isExplained && !mayNeedNewTime;
+    if (step.hadRandom || suspectsTime) sets.push(this.#chosen);
     return sets;
   }
 }

@@ -68,7 +68,7 @@ function readOpening(from: ByteReader): Opening {
 }
 
 function writeRetry(retry: Retry): void {
-  writeFlags(retry.isExplained, retry.fallback !== undefined);
+  writeFlags(retry.isExplained, retry.fallback !== undefined, retry.mayNeedNewTime);
   writer.u8(retry.fallbackLevel);
   writer.f64(retry.code);
   writeList(retry.expected, writeStep);
@@ -82,9 +82,10 @@ function writeRetry(retry: Retry): void {
 }
 
 function readRetry(from: ByteReader): Retry {
-  const [isExplained, hasFallback] = readFlags(from);
+  const [isExplained, hasFallback, mayNeedNewTime] = readFlags(from);
   return {
     isExplained,
+    mayNeedNewTime,
     fallbackLevel: from.u8(),
     code: from.f64(),
     expected: readList(from, readStep),

@@ -18,7 +18,7 @@ import {
   type Step,
 } from "./step.ts";
 import { repeatsPerEpoch } from "./step-names.ts";
-import { failedAt, isRead, lastingOf, thrownAt, undosOf, unfinishedOf } from "./undos.ts";
+import { failedAt, isRead, lastingOf, thrownStepOf, undosOf, unfinishedOf } from "./undos.ts";
 
 /** The next run continues this one, up to its last effect. */
 export function afterInterruption(journal: Journal, stallCount = 0): Opening {
@@ -35,7 +35,7 @@ export function afterInterruption(journal: Journal, stallCount = 0): Opening {
  * @param isRefusal whether the handler has chosen to fail, rather than thrown
  */
 export function afterFailure(turn: Turn, journal: Journal, isRefusal: boolean): Opening {
-  const at = journal.hasReturned ? Infinity : failedAt(journal.made, isRefusal);
+  const at = journal.hasReturned ? Infinity : failedAt(journal, isRefusal);
   const undos = undosOf(madeCalls(journal), at);
   const unfinished = new Set(unfinishedOf(undos));
   if (unfinished.size === 0) {
@@ -125,7 +125,8 @@ function retryOf(
   const before = journal.opening.retry;
   const made = madeCalls(journal).filter(({ key }) => !undone.has(key));
   const succeeded = new Set(made.filter(({ effect }) => effect === "certain").map(labelOf));
-  const expectedUntil = thrownAt(journal) ?? failedAt;
+  const thrown = thrownStepOf(journal);
+  const expectedUntil = thrown?.seenAt ?? failedAt;
   // A retry is given the call that has succeeded, and so never gets to the tries before it.
   const isExpected = (step: Step): boolean =>
     step.madeAt < expectedUntil && (step.effect === "certain" || !succeeded.has(labelOf(step)));
@@ -148,18 +149,20 @@ function retryOf(
     fallbackLevel: 0,
     tried: [...new Set([...tried, ...(carried.length > 0 ? (before?.tried ?? []) : [])])],
     isExplained: failedAt < Infinity,
+    mayNeedNewTime: journal.hasOldDraws && thrown === undefined,
     code: codeOf(turn),
   };
 }
 
 /** Returns the failed run up to its last standing effect that came after a draw. */
 function fallbackOf(
-  { script, opening, usesNewDraws }: Journal,
+  { script, opening, hasOldDraws, hasNewEffects }: Journal,
   made: readonly Step[],
   unmade: readonly Step[],
 ): Script | undefined {
   // A run that has failed before it got to such an effect keeps the script that led there.
-  const earlier = unmade.some(followsDraw) && !usesNewDraws ? opening.retry?.fallback : undefined;
+  const isShorter = unmade.some(followsDraw) && !hasOldDraws && !hasNewEffects;
+  const earlier = isShorter ? opening.retry?.fallback : undefined;
   const needed = new Set([...made, ...unmade].filter(followsDraw));
   const last = script.steps.findLast((step) => needed.has(step));
   return earlier ?? (last && upTo(script, last));

@@ -48,6 +48,7 @@ export class OutcomeOrder {
   #lastRank: number;
   #openCount = 0;
   #isScheduled = false;
+  #isStopped = false;
 
   constructor(turn: Turn, timers: Pick<Timers, "defer">, recorded: readonly Step[], seen: Seen) {
     this.#turn = turn;
@@ -79,6 +80,11 @@ export class OutcomeOrder {
     this.#schedule();
   }
 
+  /** Gives the handler no further outcomes while its turn lasts. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -93,7 +99,7 @@ export class OutcomeOrder {
     this.#isScheduled = false;
     if (this.#turn.isRevoked) return this.#deliverAll();
     const place = this.#queue.first;
-    if (place === undefined) return;
+    if (place === undefined || this.#isStopped) return;
     // A sleep must not overtake recorded steps that wait for an outside service, which it may be timing.
     const isNext = place.wakeAt <= (this.#recorded.at(-1) ?? Infinity);
     const deliver = place.deliver ?? (isNext ? place.hurry : undefined);

@@ -74,6 +74,8 @@ export interface Retry {
   readonly tried: readonly string[];
   /** Whether the outcome of some step explains the failure. */
   readonly isExplained: boolean;
+  /** Whether the failed run had the old time, which may be why it has failed. */
+  readonly mayNeedNewTime: boolean;
   /** A hash of the handler's source. */
   readonly code: number;
 }

@@ -10,25 +10,36 @@ import { errorOf, mayStand, targetOf, type Step } from "./step.ts";
  * Returns when the handler saw the outcome that explains its failure, or `Infinity` if none does.
  * @param isRefusal whether the handler has chosen to fail, rather than thrown
  */
-export function failedAt(made: readonly MadeStep[], isRefusal: boolean): number {
-  const seen = made.filter(({ step }) => step.seenAt > 0);
-  const effects = seen.map(({ step }) => step).filter(mayStand);
-  const firstEffect = new Map(effects.toReversed().map(({ key, madeAt }) => [key, madeAt]));
-  const lasting = lastingOf(seen);
+export function failedAt(journal: Journal, isRefusal: boolean): number {
+  const { made } = journal;
+  const effects = made.map(({ step }) => step).filter((step) => mayStand(step) && step.seenAt > 0);
+  const firstEffect = new Map(effects.toReversed().map((step) => [step.key, step]));
+  const thrown = thrownStepOf(journal);
+  // Only what the handler knew before it made the call whose error it has thrown can have led there.
+  const lasting = lastingOf(made).filter(
+    ({ step }) =>
+      step.seenAt > 0 && (step === thrown || step.seenAt < (thrown?.madeAt ?? Infinity)),
+  );
   const errors = lasting.filter(({ hasFailed }) => hasFailed);
-  const noes = lasting.filter(({ step }) => isNo(step, isRefusal));
+  const polled = polledIn(made);
+  const noes = lasting.filter(({ step }) => isNo(step, isRefusal) && !polled.has(targetOf(step)));
   // A setback at a key that the run has changed before may be that of an undo.
   const isForward = ({ step }: MadeStep): boolean =>
-    (firstEffect.get(step.key) ?? Infinity) >= step.madeAt;
-  const suspects = [errors.filter(isForward), noes.filter(isForward), errors, noes].map(
-    firstOfLast,
-  );
-  const [error, no, ...others] = suspects;
-  // An error that was followed by an effect and then by a "no" has been got over.
-  const isGotOver = (step: Step): boolean =>
-    step.madeAt > error! && step.madeAt < no! && firstEffect.get(step.key) === step.madeAt;
-  if (error !== undefined && no !== undefined && effects.some(isGotOver)) return no;
-  return error ?? no ?? others.find((at) => at !== undefined) ?? Infinity;
+    (firstEffect.get(step.key)?.seenAt ?? Infinity) > step.madeAt;
+  const [error, no] = [errors.filter(isForward), noes.filter(isForward)].map(firstOfLast);
+  if (error === undefined || no === undefined)
+    return error ?? no ?? firstOfLast(errors) ?? firstOfLast(noes) ?? Infinity;
+  // The handler has got over an error if it went on to change a further key.
+  const goesOn = [...firstEffect.values()].some(({ madeAt }) => madeAt > error && madeAt < no);
+  return goesOn ? no : error;
+}
+
+/** Returns what the handler was still polling when it failed: it was asking again, or sleeping after an answer. */
+function polledIn(made: readonly MadeStep[]): Set<string> {
+  const open = made.map(({ step }) => step).filter(({ seenAt }) => seenAt === 0);
+  const sleptAt = new Set(open.flatMap(({ kind, madeAt }) => (kind === "sleep" ? madeAt - 1 : [])));
+  const answered = made.map(({ step }) => step).filter(({ seenAt }) => sleptAt.has(seenAt));
+  return new Set([...open, ...answered].map(targetOf));
 }
 
 /** Leaves out the steps that the handler has tried again with success. */
@@ -43,11 +54,10 @@ function isSuccess({ step, hasFailed }: MadeStep): boolean {
   return step.seenAt > 0 && !hasFailed && (step.kind !== "call" || mayStand(step));
 }
 
-/** Returns when the handler saw the error that it has thrown, if that is the error of one of its calls. */
-export function thrownAt({ made, thrown }: Journal): number | undefined {
-  return made.find(
-    ({ step }) => step.seenAt > 0 && thrown !== undefined && errorOf(step) === thrown,
-  )?.step.seenAt;
+/** Returns the call whose error the handler has thrown, if it has. */
+export function thrownStepOf({ made, thrown }: Journal): Step | undefined {
+  if (thrown === undefined) return undefined;
+  return made.find(({ step }) => step.seenAt > 0 && errorOf(step) === thrown)?.step;
 }
 
 /** Whether a call has changed nothing, and has not said no either. */
