@@ -30,6 +30,8 @@ import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
 import { Draws } from "../runtime/context/journal/draws.ts";
 import { MadeStep } from "../runtime/context/journal/journal.ts";
 import { Place as OutcomePlace } from "../runtime/context/journal/outcome-order.ts";
+import { Storage } from "../runtime/context/journal/storage.ts";
+import { TurnRun } from "../runtime/context/journal/turn-journal.ts";
 import { TurnPromise } from "../runtime/context/turn-promise.ts";
 import { BatchRun } from "../runtime/outbox/batch-run.ts";
 import { Answered, Confirmations } from "../runtime/outbox/confirmations.ts";
@@ -97,6 +99,8 @@ const transient = [
   TurnPromise,
   Draws,
   MadeStep,
+  Storage,
+  TurnRun,
   OutcomePlace,
   Slot,
   ForwardedCall,

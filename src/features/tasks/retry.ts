@@ -2,12 +2,8 @@
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { intervention } from "../../runtime/calls/interventions.ts";
-import {
-  aliasRecord,
-  nameOfTrigger,
-  workUnder,
-  type WorkName,
-} from "../../runtime/context/work.ts";
+import { aliasRecord, nameOfTrigger, workUnder } from "../../runtime/context/work.ts";
+import type { WorkName } from "../../runtime/context/work-name.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";

@@ -6,7 +6,8 @@ import type { EntityName } from "../../model/ids.ts";
 import { ageOfExpiry, ageSince, type Age } from "../../runtime/turns/age.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { OwnCall, Trigger } from "../../runtime/turns/turn-request.ts";
-import { nameOfTrigger, type WorkName } from "../../runtime/context/work.ts";
+import { nameOfTrigger } from "../../runtime/context/work.ts";
+import type { WorkName } from "../../runtime/context/work-name.ts";
 import type { Entity } from "../../state/entity.ts";
 import {
   clusterMs,

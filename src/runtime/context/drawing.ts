@@ -7,7 +7,7 @@ import type { TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
 import { hasName } from "./ask-names.ts";
 import { idOf } from "./call-id.ts";
-import { journalOf } from "./journal/journal.ts";
+import { journalOf } from "./journal/turn-journal.ts";
 import { workOf } from "./work.ts";
 
 /** The length of the ids that `Ids.unique` makes. */

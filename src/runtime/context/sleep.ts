@@ -3,7 +3,7 @@ import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
 import { shown } from "../../model/shown.ts";
 import type { Turn } from "../turns/turn.ts";
-import { journalOf } from "./journal/journal.ts";
+import { journalOf } from "./journal/turn-journal.ts";
 import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 

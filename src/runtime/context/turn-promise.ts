@@ -9,7 +9,7 @@ import type { Turn } from "../turns/turn.ts";
 import { logThrown } from "../turns/turn-failures.ts";
 import { turnLogger } from "../turns/turn-log.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
-import { journalOf } from "./journal/journal.ts";
+import { journalOf } from "./journal/turn-journal.ts";
 
 interface Origin {
   readonly turn: Turn;

@@ -7,7 +7,7 @@
  *   of those before it. So failed work leaves a *mark*, and the work after it takes another caller id.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import { lastingMark, type CallName } from "../../model/call-metadata.ts";
+import { lastingMark } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { EndedCall } from "../../state/envelope/call-record.ts";
@@ -19,15 +19,7 @@ import type { Trigger } from "../turns/turn-request.ts";
 import { clusterMs, isUpgraded, type TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
 import { idOf } from "./call-id.ts";
-
-export type WorkName = Pick<CallName, "caller" | "number">;
-
-export interface Work extends WorkName {
-  /** Whether the work has an alias, so that its records must outlast its failure. */
-  isKept: boolean;
-  /** The mark that its caller id rests on, until that is known to be safe. */
-  mark: (WorkName & { readonly until: number }) | undefined;
-}
+import type { Work, WorkName } from "./work-name.ts";
 
 /** How many hexadecimal digits tell the triggers of one key apart. */
 const seriesDigits = 16;

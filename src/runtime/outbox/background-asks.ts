@@ -9,7 +9,7 @@
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { Logger } from "../../platform/platform.ts";
-import type { WorkName } from "../context/work.ts";
+import type { WorkName } from "../context/work-name.ts";
 import { LogThrottle } from "../diagnostics/log-throttle.ts";
 import type { Hooks } from "../hooks.ts";
 import type { Registry } from "../registry/registry.ts";

@@ -167,17 +167,16 @@ export function recordOf(turn: Turn, outcome: Outcome, call: CallName = newName(
   return { caller, number, path, received, settled, until, digest, outcome };
 }
 
-/** Returns the record of a note about a turn's call. */
+/** Returns the record of a note about a turn's call, without its content. */
 export function noteRecordOf(
   turn: Turn,
   name: CallName & { readonly settled: number },
-  outcome: Outcome,
-): EndedCall {
+): Omit<EndedCall, "outcome"> {
   const { number, path, settled } = name;
   const isLasting = isBackgroundAsk(name);
   const caller = isLasting ? lastingName(name.caller, rootOf(turn)) : dedupeName(turn, name);
   const until = isLasting ? name.endsAt + untoldAskMs : comesUntil(name);
-  return { caller, number, path, received: settled, settled, until, digest: 0, outcome };
+  return { caller, number, path, received: settled, settled, until, digest: 0 };
 }
 
 /** Looks up the record of a turn's call, or a note about it. */

@@ -23,7 +23,7 @@ import { hasFullPath, identityOf, parseAskPath, type AskPath } from "./ask-path.
 import type { EntityAddress } from "./entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
 import type { Journal } from "../context/journal/journal.ts";
-import type { Work } from "../context/work.ts";
+import type { Work } from "../context/work-name.ts";
 import type { Opening } from "../context/journal/step.ts";
 import type { Ask, Confirmed, CopyStanding, Confirmation, Finding, Probe } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";

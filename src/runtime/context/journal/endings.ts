@@ -9,7 +9,7 @@ import { isBackgroundWork, isUnattended } from "../../turns/turn-request.ts";
 import type { TurnServices } from "../../turns/turn-services.ts";
 import type { Turn } from "../../turns/turn.ts";
 import { keepWork } from "../work.ts";
-import { Journal, keepsJournal } from "./journal.ts";
+import type { Journal } from "./journal.ts";
 import {
   afterFailure,
   afterInterruption,
@@ -18,20 +18,10 @@ import {
   withOldDraws,
 } from "./openings.ts";
 import type { Opening } from "./step.ts";
+import { lastJournalOf } from "./turn-journal.ts";
 
 /** Background work fails once this many runs in a row were still replaying at their deadline. */
 const stallsMax = 5;
-
-/** Returns the journal of a turn that ends, even if its handler has not used `ctx` in this run. */
-export function lastJournalOf(
-  turn: Turn,
-  services: TurnServices,
-  entity: Entity,
-): Journal | undefined {
-  if (turn.journal === undefined && entity.retryBytes > 0 && keepsJournal(turn))
-    turn.journal = new Journal(turn, services, entity);
-  return turn.journal;
-}
 
 /** Returns the records for a turn that was cut off. */
 export function recordsOfInterruption(

@@ -4,17 +4,13 @@
  */
 import { isCutShort, withDetails, type LatticeError } from "../../../model/error.ts";
 import type { EntityName } from "../../../model/ids.ts";
-import type { Entity } from "../../../state/entity.ts";
+import type { Clock } from "../../../platform/platform.ts";
 import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import type { AskEnd } from "../../turns/ports.ts";
-import type { TurnServices } from "../../turns/turn-services.ts";
-import type { Turn } from "../../turns/turn.ts";
-import { hasName } from "../ask-names.ts";
-import { workOf } from "../work.ts";
 import { Draws } from "./draws.ts";
 import { MissingCalls } from "./missing-calls.ts";
 import type { Note } from "./notes.ts";
-import { OutcomeOrder, type Place } from "./outcome-order.ts";
+import { OutcomeOrder, type Place, type RunningCode } from "./outcome-order.ts";
 import { StepNames } from "./step-names.ts";
 import {
   emptyScript,
@@ -27,7 +23,7 @@ import {
   type Script,
   type Step,
 } from "./step.ts";
-import { Storage } from "./storage.ts";
+import type { Storage } from "./storage.ts";
 
 /** A larger result of an effect is not kept in the journal. A later run asks the callee for it again. */
 const keptResultBytesMax = 256;
@@ -41,18 +37,12 @@ const firstOpening: Opening = {
   stallCount: 0,
 };
 
-/** Whether a turn has a journal. The calls of a transaction are undone instead. */
-export function keepsJournal(turn: Turn): boolean {
-  const { isQuery, isInternal } = turn.operation;
-  return !isQuery && !isInternal && !turn.isStateless && turn.part === undefined && hasName(turn);
-}
-
-/** Returns the journal of a running turn, which is opened on first use. */
-export function journalOf(turn: Turn, services: TurnServices): Journal | undefined {
-  if (turn.isRevoked) return undefined;
-  if (turn.journal === undefined && keepsJournal(turn))
-    turn.journal = new Journal(turn, services, turn.draft!.entity);
-  return turn.journal;
+/** What a journal needs from its turn. */
+export interface Run extends RunningCode {
+  readonly isAsking: boolean;
+  readonly clock: Pick<Clock, "now">;
+  /** Whether an earlier run, which has left no note, may have a call on its way. */
+  mayFollowLostRun(): boolean;
 }
 
 /** A step that this run has made. */
@@ -103,8 +93,7 @@ export class Journal {
   thrown: unknown = undefined;
   /** How many calls wait because they differ from those of an earlier run (`../changed-ask.ts`). */
   changedCount = 0;
-  readonly #turn: Turn;
-  readonly #services: TurnServices;
+  readonly #run: Run;
   /** The steps of the script, and those that this run has added. */
   readonly #steps: Step[];
   #scripted: ReadonlySet<Step> | undefined = undefined;
@@ -122,13 +111,10 @@ export class Journal {
   #hasRaced = false;
   #tick = 0;
 
-  constructor(turn: Turn, services: TurnServices, entity: Entity) {
-    this.#turn = turn;
-    this.#services = services;
-    workOf(turn, entity);
-    this.storage = new Storage(turn, services);
-    // A note always counts among these bytes, and most keys have none.
-    const notes = entity.retryBytes > 0 ? this.storage.load(entity) : [];
+  /** @param notes what earlier runs have stored, from their last opening on */
+  constructor(run: Run, storage: Storage, notes: readonly Note[]) {
+    this.#run = run;
+    this.storage = storage;
     this.opening = notes.length === 0 ? firstOpening : openingOf(notes);
     const { script, retry, isComplete } = this.opening;
     this.draws = new Draws(script);
@@ -162,13 +148,7 @@ export class Journal {
 
   /** Whether a call of an earlier run may still be on its way. */
   get mayHaveTwin(): boolean {
-    const turn = this.#turn;
-    if (this.isRerun || turn.request.retry) return true;
-    const { number, chain } = turn.request.metadata;
-    // Clients, outboxes and handlers mark their repetitions. Triggers and idempotency keys cannot.
-    if (chain.length > 0 || number !== 0) return false;
-    const { deadlineMs } = turn.operation.function.settings;
-    return this.#services.store.hasTakenOver?.(turn.request.address, deadlineMs) === true;
+    return this.isRerun || this.#run.mayFollowLostRun();
   }
 
   /**
@@ -196,7 +176,7 @@ export class Journal {
    * calls, because the handler may never await them.
    */
   beforeFailure(fail: () => void): void {
-    if (!this.opening.isUndoing || !this.#turn.isAsking) return fail();
+    if (!this.opening.isUndoing || !this.#run.isAsking) return fail();
     this.#order?.stop();
     this.#fail = fail;
   }
@@ -232,7 +212,9 @@ export class Journal {
     const step = isScripted ? known : this.#addStep(request, known, ordinal);
     const mayBeOld = isRepeated ? known.effect !== "none" : this.isBehind;
     if (isCall) this.#beginCall(step, isScripted);
-    this.#order ??= this.#makeOrder();
+    this.#order ??= new OutcomeOrder(this.#run, this.opening.script.steps, (...outcome) =>
+      this.#seen(...outcome),
+    );
     const made = new MadeStep(
       this.#order.add(step, isRepeated ? known.seenAt : 0),
       isRepeated,
@@ -269,13 +251,6 @@ export class Journal {
     this.#steps.push(step);
     this.#unsaved.push(step);
     return step;
-  }
-
-  #makeOrder(): OutcomeOrder {
-    const { timers } = this.#services.platform;
-    return new OutcomeOrder(this.#turn, timers, this.opening.script.steps, (...outcome) =>
-      this.#seen(...outcome),
-    );
   }
 
   /** Notes how a call has ended. Returns that end as the handler is to see it. */
@@ -325,7 +300,7 @@ export class Journal {
   arrived({ place }: MadeStep, deliver: () => void): void {
     this.#order!.arrived(place, deliver);
     const fail = this.#fail;
-    if (fail === undefined || this.#turn.isAsking) return;
+    if (fail === undefined || this.#run.isAsking) return;
     this.#fail = undefined;
     void Promise.resolve().then(fail);
   }
@@ -333,7 +308,7 @@ export class Journal {
   #seen(step: Step, isRaced: boolean, next: Step | undefined): void {
     this.#hasRaced ||= isRaced;
     if (step.seenAt > 0) {
-      this.replayedAt = this.#services.platform.clock.now();
+      this.replayedAt = this.#run.clock.now();
       this.draws.continueAt(step.drawn, next?.seenAt ? next.drawn : undefined);
       return;
     }

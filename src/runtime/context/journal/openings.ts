@@ -132,7 +132,11 @@ function retryOf(
     step.madeAt < expectedUntil && (step.effect === "certain" || !succeeded.has(labelOf(step)));
   const unmade = unmadeCalls(journal);
   const wasOther = new Set(before?.others.map(idOfStep));
-  const carried = unmade.filter((step) => !wasOther.has(idOfStep(step)));
+  const mayNeedNewTime = journal.hasOldDraws && thrown === undefined;
+  // If the old time has not led to a call either, then the new time was not the reason.
+  const isCarried = (step: Step): boolean =>
+    !wasOther.has(idOfStep(step)) && (step.hadRandom || !mayNeedNewTime);
+  const carried = unmade.filter(isCarried);
   const expected = made.filter(isExpected);
   const fallback = fallbackOf(journal, made, unmade);
   const epochs = new Map(before?.epochs);
@@ -142,14 +146,14 @@ function retryOf(
     expected: [...expected, ...carried],
     others: [
       ...made.filter((step) => !isExpected(step)),
-      ...unmade.filter((step) => wasOther.has(idOfStep(step))),
+      ...unmade.filter((step) => !isCarried(step)),
     ],
     epochs,
     fallback: fallback && asRetried(journal, fallback, failedAt, undone),
     fallbackLevel: 0,
     tried: [...new Set([...tried, ...(carried.length > 0 ? (before?.tried ?? []) : [])])],
     isExplained: failedAt < Infinity,
-    mayNeedNewTime: journal.hasOldDraws && thrown === undefined,
+    mayNeedNewTime,
     code: codeOf(turn),
   };
 }

@@ -8,8 +8,14 @@
  */
 import type { Timers } from "../../../platform/platform.ts";
 import { DueQueue, notQueued, type QueueItem } from "../../scheduler/due-queue.ts";
-import type { Turn } from "../../turns/turn.ts";
 import type { Step } from "./step.ts";
+
+/** What the order needs from the turn whose code it resumes. */
+export interface RunningCode {
+  readonly isRevoked: boolean;
+  readonly timers: Pick<Timers, "defer">;
+  resume(goOn: () => void): void;
+}
 
 /** The place of one step in the order. Its `wakeAt` is its rank. */
 export class Place implements QueueItem {
@@ -38,8 +44,7 @@ export class Place implements QueueItem {
 type Seen = (step: Step, isRaced: boolean, next: Step | undefined) => void;
 
 export class OutcomeOrder {
-  readonly #turn: Turn;
-  readonly #timers: Pick<Timers, "defer">;
+  readonly #code: RunningCode;
   readonly #seen: Seen;
   /** The open steps that have a recorded rank, and those whose outcome has arrived. */
   readonly #queue = new DueQueue<Place>();
@@ -50,9 +55,8 @@ export class OutcomeOrder {
   #isScheduled = false;
   #isStopped = false;
 
-  constructor(turn: Turn, timers: Pick<Timers, "defer">, recorded: readonly Step[], seen: Seen) {
-    this.#turn = turn;
-    this.#timers = timers;
+  constructor(code: RunningCode, recorded: readonly Step[], seen: Seen) {
+    this.#code = code;
     this.#seen = seen;
     this.#recorded = recorded.flatMap(({ seenAt }) => seenAt || []).sort((a, b) => b - a);
     this.#lastRank = this.#recorded[0] ?? 0;
@@ -92,12 +96,12 @@ export class OutcomeOrder {
     void Promise.resolve().then(this.#defer);
   }
 
-  readonly #defer = (): void => this.#timers.defer(this.#resume);
-  readonly #resume = (): void => this.#turn.resume(this.#deliverFirst);
+  readonly #defer = (): void => this.#code.timers.defer(this.#resume);
+  readonly #resume = (): void => this.#code.resume(this.#deliverFirst);
 
   readonly #deliverFirst = (): void => {
     this.#isScheduled = false;
-    if (this.#turn.isRevoked) return this.#deliverAll();
+    if (this.#code.isRevoked) return this.#deliverAll();
     const place = this.#queue.first;
     if (place === undefined || this.#isStopped) return;
     // A sleep must not overtake recorded steps that wait for an outside service, which it may be timing.

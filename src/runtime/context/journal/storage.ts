@@ -10,19 +10,17 @@ import type { EndOperation } from "../../../state/operation.ts";
 import type { Entity } from "../../../state/entity.ts";
 import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import { okOutcome } from "../../../state/envelope/outcome.ts";
-import { noteRecordOf } from "../../turns/call-records.ts";
-import { clusterMs, type TurnServices } from "../../turns/turn-services.ts";
-import type { Turn } from "../../turns/turn.ts";
-import { nameOfNote } from "../ask-names.ts";
 import { decodeNote, encodeNote, type Note } from "./notes.ts";
 
 /** Marks the path of a note, and the caller name of a journal that has its own. */
 const noteMark = "?";
 const unsettled = { received: 0, settled: 0 };
 
+/** Returns the record of a note under the name of the handler's work, with a path that includes `mark`. */
+export type NoteRecord = (mark: string) => Omit<EndedCall, "outcome">;
+
 export class Storage {
-  readonly #turn: Turn;
-  readonly #services: TurnServices;
+  readonly #inWork: NoteRecord;
   /** The number under the journal's own name, or 0 while it is under the name of its work. */
   #number = 0;
   #noteCount = 0;
@@ -30,9 +28,8 @@ export class Storage {
   /** The notes of earlier runs. They are stored again, which renews them and confirms that they are safe. */
   #inherited: EndedCall[] | undefined = undefined;
 
-  constructor(turn: Turn, services: TurnServices) {
-    this.#turn = turn;
-    this.#services = services;
+  constructor(inWork: NoteRecord) {
+    this.#inWork = inWork;
   }
 
   get isEmpty(): boolean {
@@ -74,26 +71,20 @@ export class Storage {
   }
 
   /** Returns what ends the notes that are under the journal's own name, if any are. */
-  ending(): Omit<EndOperation, "type"> | undefined {
+  ending(now: number): Omit<EndOperation, "type"> | undefined {
     if (this.#number === 0) return undefined;
-    const until = Math.ceil(clusterMs(this.#services));
-    return { caller: this.#ownName(), below: this.#number + 1, until };
+    return { caller: this.#ownName(), below: this.#number + 1, until: Math.ceil(now) };
   }
 
   #recordOf(index: number, bytes: Uint8Array): EndedCall {
-    const record = this.#inWork(index, bytes);
+    const record = { ...this.#inWork(noteMark + String(index)), outcome: okOutcome(bytes) };
     const number = this.#number;
     if (number === 0) return record;
     return { ...record, caller: this.#ownName(), number, received: number, settled: number };
   }
 
-  #inWork(index: number, bytes: Uint8Array): EndedCall {
-    const name = nameOfNote(this.#turn, this.#services, noteMark + String(index));
-    return noteRecordOf(this.#turn, name, okOutcome(bytes));
-  }
-
   #ownName(): string {
-    const { caller, number, path } = this.#inWork(0, new Uint8Array());
+    const { caller, number, path } = this.#inWork(`${noteMark}0`);
     return `${lastingMark}${noteMark}${caller}\n${number}\n${path}`;
   }
 }
