@@ -19,7 +19,7 @@ import { hasName, nameOfCall, nameOfPart, nameOfRead, type SettlingName } from "
 import { chainFrom, entityOf, readable } from "./call-chain.ts";
 import { runsAsNew } from "./changed-ask.ts";
 import type { Journal, MadeStep } from "./journal/journal.ts";
-import { withOldDraws } from "./journal/openings.ts";
+import { afterRulingOut, withOldDraws } from "./journal/openings.ts";
 import { errorOf, type Request } from "./journal/step.ts";
 import { journalOf } from "./journal/turn-journal.ts";
 import { isInternalName } from "../registry/internal-name.ts";
@@ -141,12 +141,19 @@ class MadeAsk {
     const isCall = step.step.kind === "call";
     if (isCall && how === "replayed") journal.replayed(step);
     const end = isCall && how !== "replayed" ? journal.answered(step, given) : given;
-    if (given.type === "failed" && how === "answered" && this.#interrupts(journal, given.error)) {
-      interrupt(turn, given.error);
-      return this.#deliver(given, false);
-    }
+    if (isCall && how === "answered") this.#endRunIfAstray(journal, step, given);
+    if (turn.isRevoked) return this.#deliver(given, false);
     step.hasFailed = end.type === "failed";
     journal.arrived(step, () => this.#deliver(end, how === "replayed"));
+  }
+
+  #endRunIfAstray(journal: Journal, step: MadeStep, end: AskEnd): void {
+    const { turn } = this;
+    if (!step.mayBeOld) return;
+    if (end.type === "failed" && this.#interrupts(journal, end.error))
+      return interrupt(turn, end.error);
+    const opening = turn.isAsking ? undefined : afterRulingOut(journal, step.step);
+    if (opening !== undefined) turn.runAgain(opening);
   }
 
   /**
@@ -154,10 +161,8 @@ class MadeAsk {
    * success, and gone on from there, so this run must not take another way.
    */
   #interrupts(journal: Journal, error: LatticeError): boolean {
-    const { step, hasOwnLimit } = this.#parts;
-    if (step!.step.kind !== "call" || !step!.mayBeOld) return false;
     if (error.code === "aborted") return journal.mayHaveTwin;
-    const isExpected = hasOwnLimit && !error.retryable;
+    const isExpected = this.#parts.hasOwnLimit && !error.retryable;
     return journal.isRerun && (isCutShort(error) || error.indeterminate) && !isExpected;
   }
 

@@ -89,3 +89,22 @@ test("an idempotency key that is used again does not replace the first call's ti
   const ids = await shop.results();
   assert.deepEqual([ids.length, new Set(ids).size], [3, 3]);
 });
+
+test("answers are not replayed for the sake of a call that turns out to be no effect", async (t) => {
+  const shop = await openShop(
+    t,
+    async (ctx) => {
+      const hasToken = await ctx.get(account, "tokens").take();
+      if (hasToken) return "fresh";
+      if (!(await ctx.get(account, "b").take())) await ctx.sleep(3_000);
+      return "stale";
+    },
+    3,
+  );
+  await Promise.all([shop.close("tokens"), shop.close("b")]);
+  await shop.run("timer");
+  await shop.close("tokens", false);
+  shop.cluster.crash(shop.cluster.primaryOf("order", "o"));
+  await shop.cluster.advance(20_000);
+  assert.deepEqual(await shop.results(), ["fresh"]);
+});

@@ -258,7 +258,8 @@ test("calls take effect once if 0.6.0 has recorded the first run's under their p
     await ctx.get(book, "middle").pass("deep");
     return [];
   });
-  const { caller } = cluster.running()[0]!.parts;
+  const { caller, upgrade } = cluster.running()[0]!.parts;
+  upgrade.inherit(undefined);
   const ask = caller.ask.bind(caller);
   t.mock.method(caller, "ask", (...[request, done]: Parameters<typeof ask>) => {
     const path = parseAskPath(request.metadata.path).position;

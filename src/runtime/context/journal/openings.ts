@@ -31,6 +31,28 @@ export function afterInterruption(journal: Journal, stallCount = 0): Opening {
 }
 
 /**
+ * Returns how a run must begin again if it has replayed too far: the call that it has replayed up to was
+ * the last that might have been an effect, and its key has just ruled that out.
+ */
+export function afterRulingOut(journal: Journal, step: Step): Opening | undefined {
+  const { opening, script } = journal;
+  if (step.effect !== "none" || opening.isUndoing || journal.hasOldDraws) return undefined;
+  const replayed = opening.script.steps;
+  const last = script.steps.findLast(({ effect }) => effect !== "none");
+  const lastAt = last?.madeAt ?? 0;
+  if (lastAt > step.madeAt || !replayed.includes(step)) return undefined;
+  const hasAnswer = replayed.some(
+    (one) => one.kind === "call" && one.madeAt > lastAt && one !== step,
+  );
+  if (!hasAnswer && drawsBefore(step) === drawsBefore(last)) return undefined;
+  return { ...opening, script: upTo(script, last), isComplete: true };
+}
+
+function drawsBefore(step: Step | undefined): number {
+  return step === undefined ? 0 : step.readingCount + (step.hadRandom ? 1 : 0);
+}
+
+/**
  * The next run is a retry, unless it must first finish an undo.
  * @param isRefusal whether the handler has chosen to fail, rather than thrown
  */
