@@ -318,6 +318,9 @@ export const replyFlags = {
   unchanged: 16,
 } as const;
 
+/** How far a nested call got before it failed: its handler has begun, and it has changed other keys. */
+export const failureFlags = { hasRun: 2, hadEffects: 4 } as const;
+
 /**
  * An error code, or one of two codes that the calling library handles itself. Both mean that the
  * call had no effect. `degraded_offered`: resend with `degradedAllowed` to be served without a
@@ -331,8 +334,8 @@ export interface FailureMessage {
   readonly code: FailureCode;
   readonly message: string;
   readonly indeterminate: boolean;
-  /** Whether a nested call has failed after it changed other keys. It is sent from version 15 on. */
-  readonly hadEffects?: boolean;
+  /** The `failureFlags` of a nested call, if it has any. They are sent from version 15 on. */
+  readonly progress?: number;
   readonly retryAfterMs: number;
   readonly node: NodeId;
   /**

@@ -343,7 +343,7 @@ const fields: Fields = {
       call: text,
       data: bytes,
     },
-    { reason: text, hadEffects: fc.constant(true) },
+    { reason: text, progress: fc.constantFrom(2, 4, 6) },
   ),
   cancel: plain({ id: count }),
   inspect: plain({ id: count, round: count }),

@@ -2,7 +2,7 @@
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { intervention } from "../../runtime/calls/interventions.ts";
-import { aliasRecord, nameOfTrigger, workUnder } from "../../runtime/context/work.ts";
+import { aliasRecord, nameOfTrigger, aliasOf } from "../../runtime/context/work.ts";
 import type { WorkName } from "../../runtime/context/work-name.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
@@ -113,7 +113,8 @@ function nameOfEnd({ entity }: Draft, task: Pick<StoredTask, "token" | "start">)
 }
 
 function workOfEnd(draft: Draft, task: StoredTask): WorkName {
-  return workUnder(nameOfEnd(draft, task), draft.entity);
+  const own = nameOfEnd(draft, task);
+  return aliasOf(own, draft.entity) ?? own;
 }
 
 /** The handler of a failed `task.call` runs again if its task is retried, so its asks end only with the task. */

@@ -79,5 +79,6 @@ export type NodeCallEnd =
        * If a node refused the call as past its deadline, that node's cluster time in milliseconds.
        */
       readonly lateAt?: number | undefined;
+      readonly hasRun?: boolean;
       readonly hadEffects?: boolean;
     };

@@ -23,6 +23,7 @@ import {
 } from "../../routing/retry-policy.ts";
 import { noneTried } from "../../routing/target.ts";
 import {
+  failureFlags,
   replyFlags,
   type CallMessage,
   type FailureMessage,
@@ -133,7 +134,8 @@ export class NodeCall
   #givenUp: LatticeError | undefined;
   #lateAt: number | undefined;
   #lastFailure = "";
-  /** Whether an attempt has failed after it changed other keys. */
+  /** What the failed attempts of a journaled call have told, as in `FailedCall`. */
+  #hasRun = false;
   #hadEffects = false;
 
   constructor(
@@ -372,6 +374,7 @@ export class NodeCall
         });
         return;
       case "failed":
+        this.#hasRun ||= outcome.hasRun === true;
         this.#hadEffects ||= outcome.hadEffects === true;
         this.#endedWith(outcome.error);
         return;
@@ -403,7 +406,9 @@ export class NodeCall
       this.#late(timeToldBy(failure));
       return;
     }
-    this.#hadEffects ||= failure.hadEffects === true;
+    const { progress = 0 } = failure;
+    this.#hasRun ||= (progress & failureFlags.hasRun) !== 0;
+    this.#hadEffects ||= (progress & failureFlags.hadEffects) !== 0;
     this.#endedWith(errorOf(failure, failure.code, this.address));
   }
 
@@ -432,7 +437,6 @@ export class NodeCall
           type: "failed",
           error: this.#finalError(end, error),
           lateAt: end.code === "late" ? this.#lateAt : undefined,
-          hadEffects: this.#hadEffects,
         });
         return;
       case "elsewhere":
@@ -502,7 +506,8 @@ export class NodeCall
    */
   #named(end: NodeCallEnd & { readonly type: "failed" }): NodeCallEnd {
     const { caller, number, path } = this.metadata;
-    return { ...end, error: ofCall(end.error, callId(caller, number, path)) };
+    const error = ofCall(end.error, callId(caller, number, path));
+    return { ...end, error, hasRun: this.#hasRun, hadEffects: this.#hadEffects };
   }
 
   get #name(): string {

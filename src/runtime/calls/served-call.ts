@@ -14,6 +14,7 @@ import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Finding, Followed, Probe, TurnOutcome } from "../turns/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import {
+  failureFlags,
   replyFlags,
   type CallMessage,
   type FailureMessage,
@@ -142,7 +143,10 @@ export class ServedCall implements TurnRequest {
         return;
       case "failed": {
         const failure = failureOf(this.#call.id, outcome.error, this.#self);
-        this.#origin.answer(outcome.hadEffects ? { ...failure, hadEffects: true } : failure);
+        const { hasRun = false, hadEffects = false } = outcome;
+        const progress =
+          (hasRun ? failureFlags.hasRun : 0) | (hadEffects ? failureFlags.hadEffects : 0);
+        this.#origin.answer(progress === 0 ? failure : { ...failure, progress });
         return;
       }
       case "degraded_offered":

@@ -77,7 +77,7 @@ function below(path: string, step: string): string {
 function nameWith(turn: Turn, services: TurnServices, path: string): SettlingName {
   const { metadata, trigger, settled } = turn.request;
   const isRecorded = turn.part === undefined && !turn.operation.isQuery;
-  const { caller, number } = isRecorded ? workOf(turn) : ownNameOf(turn);
+  const { caller, number } = isRecorded ? workOf(turn, services) : ownNameOf(turn);
   // The sender of an operator's retry has settled the send that has failed.
   if (trigger === undefined)
     return { caller, number, path, endsAt: metadata.endsAt, settled: Math.min(settled, number) };

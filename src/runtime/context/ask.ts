@@ -150,8 +150,9 @@ class MadeAsk {
   #endRunIfAstray(journal: Journal, step: MadeStep, end: AskEnd): void {
     const { turn } = this;
     if (!step.mayBeOld) return;
-    if (end.type === "failed" && this.#interrupts(journal, end.error))
-      return interrupt(turn, end.error);
+    // A callee that has run has found no record, so no earlier run has seen it succeed.
+    const isOpen = end.type === "failed" && end.hasRun !== true && step.mayBePassed;
+    if (isOpen && this.#interrupts(journal, end.error)) return interrupt(turn, end.error);
     const opening = turn.isAsking ? undefined : afterRulingOut(journal, step.step);
     if (opening !== undefined) turn.runAgain(opening);
   }

@@ -38,7 +38,7 @@ export function drawId(
 ): string {
   if (!hasName(turn)) return services.platform.ids.unique();
   turn.journal?.madeId();
-  const { caller, number } = workOf(turn);
+  const { caller, number } = workOf(turn, services);
   const origin = [
     turn.name,
     turn.request.metadata.principal,

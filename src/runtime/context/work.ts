@@ -29,17 +29,21 @@ const markRenewalMs = 24 * 60 * 60 * 1_000;
 const fillMax = { accident: 1 / 2, refusal: 1 / 4 };
 const unsettled = { received: 0, settled: 0 };
 
+type Upgrading = Pick<TurnServices, "upgrade">;
+
 /** Returns the name of a turn's work. */
-export function workOf(turn: Turn, entity?: Entity): Work {
+export function workOf(turn: Turn, services: Upgrading, entity?: Entity): Work {
   if (turn.work !== undefined) return turn.work;
   const own = ownNameOf(turn);
   const { trigger, metadata } = turn.request;
   const isRoot = trigger !== undefined || (metadata.outbox && metadata.path === "");
-  return (turn.work = isRoot ? workUnder(own, entity ?? turn.draft!.entity) : plainWork(own));
+  return (turn.work = isRoot
+    ? workUnder(own, services, entity ?? turn.draft!.entity)
+    : plainWork(own));
 }
 
 /** Returns the name of the work of a key's send or trigger. */
-export function workUnder(own: WorkName, entity: Entity): Work {
+export function workUnder(own: WorkName, { upgrade }: Upgrading, entity: Entity): Work {
   if (entity.retryBytes === 0) return plainWork(own);
   const alias = aliasOf(own, entity);
   if (alias !== undefined) return { ...alias, isKept: true, mark: undefined };
@@ -48,6 +52,8 @@ export function workUnder(own: WorkName, entity: Entity): Work {
   if (number === undefined) return plainWork(own);
   const known = entity.dedupe.lookup(caller, { number, path: markPath }, unsettled);
   const mark = { caller, number, until: known.type === "hit" ? known.until : 0 };
+  // Version 0.7.0 knows no marks, so those from before it last ran are void.
+  if (mark.until - untoldAskMs < (upgrade?.endedAt ?? -Infinity)) return plainWork(own);
   return { caller: callerAfter(own.caller, number), number: own.number, isKept: false, mark };
 }
 

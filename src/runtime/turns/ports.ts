@@ -167,6 +167,16 @@ export interface Ask extends Followed {
   hasNoEffect?(): boolean | Promise<boolean>;
 }
 
+/** A call that has failed. The flags are set only for a journaled call. */
+export interface FailedCall {
+  readonly type: "failed";
+  readonly error: LatticeError;
+  /** Whether its handler has begun, which proves that its key had no record of it. */
+  readonly hasRun?: boolean;
+  /** Whether it has changed other keys before it failed. */
+  readonly hadEffects?: boolean;
+}
+
 export type AskEnd =
   /** The result is `taken`, if that is defined. Otherwise it is encoded, or empty for `undefined`. */
   | {
@@ -176,7 +186,7 @@ export type AskEnd =
       readonly degraded?: boolean;
       readonly record?: RecordUse;
     }
-  | { readonly type: "failed"; readonly error: LatticeError; readonly hadEffects?: boolean };
+  | FailedCall;
 
 /**
  * What the answer to a call says about its record. There is `none` if the call has changed nothing. An `old`
@@ -234,8 +244,7 @@ export type TurnOutcome =
        */
       readonly seen: readonly SeenPosition[];
     }
-  /** `hadEffects` says that a journaled call has failed after it changed other keys. */
-  | { readonly type: "failed"; readonly error: LatticeError; readonly hadEffects?: boolean }
+  | FailedCall
   /**
    * The call did not run, because no majority of the owners is reachable. The caller may resend it
    * with permission to run without one (degraded service).

@@ -42,7 +42,8 @@ export function failed(error: LatticeError): TurnOutcome {
 export function named(turn: Turn, outcome: TurnOutcome): TurnOutcome {
   if (outcome.type !== "failed") return outcome;
   const error = turn.mayHaveChangedOthers ? afterEffects(outcome.error) : outcome.error;
-  return { ...outcome, error: ofCall(error, turn.callId) };
+  const hasRun = turn.hasRun && (turn.askPath?.runAt ?? 0) > 0;
+  return { ...outcome, error: ofCall(error, turn.callId), ...(hasRun && { hasRun }) };
 }
 
 export function turnError(

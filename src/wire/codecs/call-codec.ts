@@ -316,9 +316,8 @@ export function writeFailure(to: Outgoing, failure: FailureMessage): void {
   // To an older end, send a failure that makes it retry.
   const isKnown = failure.code !== "late" || to.agreed.protocol >= 8;
   failureCode.write(to, isKnown ? failure.code : "unavailable");
-  to.bytes.u8(
-    (failure.indeterminate ? 1 : 0) | (failure.hadEffects && to.agreed.protocol > 14 ? 2 : 0),
-  );
+  const { progress = 0 } = failure;
+  to.bytes.u8((failure.indeterminate ? 1 : 0) | (to.agreed.protocol > 14 ? progress : 0));
   milliseconds.write(to, failure.retryAfterMs);
   to.names.write(to.bytes, failure.node);
   to.names.write(to.bytes, failure.primary);
@@ -351,6 +350,6 @@ export function readFailure(from: Incoming): FailureMessage {
     call,
     data: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
     ...(reason !== undefined && { reason }),
-    ...(effects > 1 && { hadEffects: true }),
+    ...(effects > 1 && { progress: effects & ~1 }),
   };
 }

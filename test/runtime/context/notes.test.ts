@@ -51,7 +51,6 @@ const retry = fc.record(
     isExplained: fc.boolean(),
     fallbackLevel: fc.nat(2),
     mayNeedNewTime: fc.boolean(),
-    code: count,
   },
   plain,
 );

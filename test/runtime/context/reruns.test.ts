@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LatticeError } from "../../../src/entry/main.ts";
-import { account, callIds, openShop, type Context } from "./shop.ts";
+import { account, callIds, openShop, sloth, type Context } from "./shop.ts";
 
 const minuteMs = 60_000;
 
@@ -107,4 +107,23 @@ test("answers are not replayed for the sake of a call that turns out to be no ef
   shop.cluster.crash(shop.cluster.primaryOf("order", "o"));
   await shop.cluster.advance(20_000);
   assert.deepEqual(await shop.results(), ["fresh"]);
+});
+
+test("after a crash, a handler still sees that its callee has missed a deadline", async (t) => {
+  const shop = await openShop(
+    t,
+    async (ctx) => {
+      await ctx.get(account, "a").add(ctx.now());
+      await ctx
+        .get(sloth, "s")
+        .nap()
+        .catch(() => undefined);
+      await ctx.sleep(3_000);
+    },
+    3,
+  );
+  await shop.run("timer");
+  shop.cluster.crash(shop.cluster.primaryOf("order", "o"));
+  await shop.cluster.advance(minuteMs);
+  assert.deepEqual(await shop.results(), [null]);
 });

@@ -127,13 +127,14 @@ test("an undo after a no, or after the failure of an outside service, is recogni
       await ctx.get(account, "from").add(-10);
       if (isOutside ? !isDown : await ctx.get(account, "to").take()) return;
       await ctx.get(account, "from").add(10);
+      if (!isOutside) ctx.fail("failed_precondition", "no luck");
       throw new Error("no luck");
     });
     await shop.close("to");
-    await shop.run("timer");
+    await shop.run("send");
     isDown = false;
     await shop.close("to", false);
-    await shop.retry("timer");
+    await shop.retry("send");
     assert.deepEqual(await shop.entries("from"), [-10, 10, -10]);
     assert.equal((await shop.results()).length, 1);
   }
@@ -183,4 +184,31 @@ test("a transaction that has said no is asked again", async (t) => {
   await shop.close("stock", false);
   await shop.retry("task");
   assert.deepEqual(await shop.entries("stock"), [1]);
+});
+
+test("a routine no between two charges does not make the second a refund", async (t) => {
+  for (const refuses of [false, true]) {
+    let isDown = true;
+    const shop = await openShop(t, async (ctx) => {
+      for (const price of [-1, -2])
+        if (!(await ctx.get(account, "vouchers").take())) await ctx.get(account, "from").add(price);
+      if (isDown && refuses) ctx.fail("failed_precondition", "the service is down");
+      if (isDown) throw new Error("the service is down");
+    });
+    await shop.close("vouchers");
+    await shop.run("idempotency key");
+    isDown = false;
+    await shop.retry("idempotency key");
+    assert.deepEqual([await shop.entries("from"), await shop.results()], [[-1, -2], [null]]);
+  }
+});
+
+test("in an operator's retry, a call that was refused has a new id", async (t) => {
+  const shop = await openShop(t, async (ctx) => {
+    for (const key of ["fee", "to"]) await ctx.get(account, key).add(1);
+  });
+  await shop.close("to");
+  await shop.run("timer");
+  await shop.retry("timer");
+  assert.deepEqual([callIds.length, new Set(callIds).size], [3, 3]);
 });

@@ -33,6 +33,13 @@ export const account = define({
   queries: { entries: (ctx) => ctx.state.entries.toArray() },
 });
 
+/** Misses its deadline every time. */
+export const sloth = define({
+  deadlineMs: 200,
+  state,
+  handlers: { nap: (ctx) => ctx.sleep(1_000) },
+});
+
 export const till = define({
   handlers: { take: transaction((ctx, key: string) => ctx.get(account, key).take()) },
 });
@@ -66,7 +73,7 @@ export type Caller = (typeof callers)[number];
 export async function openShop(t: TestContext, work: Work, nodes = 1) {
   current = work;
   callIds.length = 0;
-  const functions = { account, order, till };
+  const functions = { account, order, sloth, till };
   const cluster = await createTestCluster({ functions, nodes, partitions: 4 });
   t.after(() => cluster.close());
   const handle = cluster.client.get("order", "o");

@@ -15,6 +15,7 @@ import {
   afterInterruption,
   afterLateUndo,
   afterNoEffect,
+  forOperator,
   withOldDraws,
 } from "./openings.ts";
 import type { Opening } from "./step.ts";
@@ -29,7 +30,7 @@ export function recordsOfInterruption(
   journal: Journal,
   error: LatticeError,
 ): EndedCall[] {
-  if (!isWorthClosing(journal, error)) return [];
+  if (journal.hasOnlyDraws || !isWorthClosing(journal, error)) return [];
   const isStall = error.code === "deadline_exceeded" && isStalling(turn, journal);
   return journal.close(afterInterruption(journal, isStall ? journal.opening.stallCount + 1 : 0));
 }
@@ -61,13 +62,13 @@ export function endFailedRun(
   error: LatticeError,
 ): EndedCall[] | Opening {
   const journal = turn.hasRun ? lastJournalOf(turn, services, entity) : undefined;
-  if (journal === undefined) return [];
+  if (journal === undefined || journal.hasOnlyDraws) return [];
   const isAccident = !isDeliberate(error);
   const isKept = isFinal(error) && isUnattended(turn.request) && mustBeKept(journal, isAccident);
   if (!isKept && !isWorthClosing(journal, error)) return [];
   const opening = openingAfter(turn, journal, error);
   if (journal.opening.isUndoing && !opening.isUndoing && !journal.hasReturned) return opening;
-  const records = journal.close(opening);
+  const records = journal.close(isKept && !isTask(turn) ? forOperator(journal, opening) : opening);
   return isKept ? [...records, ...recordsOfSend(turn, services, isAccident)] : records;
 }
 
@@ -79,9 +80,14 @@ function recordsOfSend(turn: Turn, services: TurnServices, isAccident: boolean):
   return keepWork(services, { functionName, own, work: turn.work!, send: own, isAccident });
 }
 
+/** A task keeps all its ids when it is retried. */
+function isTask({ request }: Turn): boolean {
+  return request.trigger?.identity[0] === "task";
+}
+
 function openingAfter(turn: Turn, journal: Journal, error: LatticeError): Opening {
   const isInterrupted = journal.hasReturned && error.retryable;
-  return isInterrupted ? afterInterruption(journal) : afterFailure(turn, journal, turn.hasRefused);
+  return isInterrupted ? afterInterruption(journal) : afterFailure(journal, turn.hasRefused);
 }
 
 /** A run that was lost may have had effects without a note, which this one has not got to. */
@@ -95,13 +101,13 @@ function isWorthClosing(journal: Journal, { code }: LatticeError): boolean {
 }
 
 /** Returns how a retry whose handler has returned must begin again, if its result cannot stand. */
-export function correctionOf(turn: Turn, journal: Journal): Opening | undefined {
-  const lateUndo = afterLateUndo(turn, journal);
+export function correctionOf(journal: Journal): Opening | undefined {
+  const lateUndo = afterLateUndo(journal);
   return lateUndo ?? (journal.blamesDraws(undefined) ? withOldDraws(journal) : undefined);
 }
 
 /** Returns the records for a nested call that has changed nothing, and may be made again under its name. */
 export function recordsOfNoEffect(journal: Journal | undefined): EndedCall[] {
-  if (journal === undefined || journal.storage.isEmpty) return [];
+  if (journal === undefined || journal.storage.isEmpty || journal.hasOnlyDraws) return [];
   return journal.close(afterNoEffect(journal));
 }

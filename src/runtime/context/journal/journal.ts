@@ -40,6 +40,8 @@ const firstOpening: Opening = {
 /** What a journal needs from its turn. */
 export interface Run extends RunningCode {
   readonly isAsking: boolean;
+  /** Whether no node of version 0.7.0 can run the work again. */
+  readonly isUpgraded: boolean;
   readonly clock: Pick<Clock, "now">;
   /** Whether an earlier run, which has left no note, may have a call on its way. */
   mayFollowLostRun(): boolean;
@@ -53,10 +55,13 @@ export class MadeStep {
   readonly isRepeated: boolean;
   /** Whether an earlier run may have made it, so that it may have taken effect whatever happens to this attempt. */
   readonly mayBeOld: boolean;
+  /** Whether an earlier run may have seen it succeed, and gone on from there. */
+  readonly mayBePassed: boolean;
   /** Whether the step has ended with an error, which only the journal of a `call` stores. */
   hasFailed = false;
 
-  constructor(place: Place, isRepeated: boolean, mayBeOld: boolean) {
+  constructor(place: Place, isRepeated: boolean, mayBeOld: boolean, isBehind: boolean) {
+    this.mayBePassed = mayBeOld && (isBehind || place.step.effect === "certain");
     this.step = place.step;
     this.place = place;
     this.isRepeated = isRepeated;
@@ -77,6 +82,8 @@ export class Journal {
   /** The steps that this run has made, in their order. */
   readonly made: MadeStep[] = [];
   readonly missing: MissingCalls | undefined;
+  /** Whether it stores nothing but draws, and no opening, because version 0.7.0 would misread it otherwise. */
+  readonly hasOnlyDraws: boolean;
   /** Whether callees get the ids that version 0.7.0 gave them. */
   hasEarlierIds: boolean;
   /** Whether earlier runs may have made calls that neither the notes nor this run have shown yet. */
@@ -120,6 +127,8 @@ export class Journal {
     this.draws = new Draws(script);
     this.missing = retry && new MissingCalls(retry);
     this.hasEarlierIds = notes.some(({ hasEarlierIds }) => hasEarlierIds);
+    this.hasOnlyDraws =
+      !run.isUpgraded && script.steps.length === 0 && notes[0]?.opening === undefined;
     this.isBehind = !isComplete;
     this.isRerun = notes.length > 0;
     this.#steps = script.steps.slice();
@@ -195,7 +204,7 @@ export class Journal {
 
   /** Is called when `ctx` makes an id, which depends on the order of the handler's work. */
   madeId(): void {
-    this.#hasNews ||= this.#hasRaced;
+    this.#hasNews ||= this.#hasRaced && !this.hasOnlyDraws;
   }
 
   /** Returns the step of an earlier run that a request repeats, or else the number of a new one. */
@@ -219,6 +228,7 @@ export class Journal {
       this.#order.add(step, isRepeated ? known.seenAt : 0),
       isRepeated,
       mayBeOld,
+      this.isBehind,
     );
     this.made.push(made);
     return made;
@@ -264,8 +274,9 @@ export class Journal {
       this.#succeeded(step, end);
       return end;
     }
-    const isUnsure = mayBeOld && isCutShort(end.error) && this.mayHaveTwin;
+    const isUnsure = mayBeOld && end.hasRun !== true && isCutShort(end.error) && this.mayHaveTwin;
     const error = isUnsure ? withDetails(end.error, { indeterminate: true }) : end.error;
+    if (end.hasRun === true) this.#noteFresh(step);
     this.#failed(step, error, end.hadEffects === true);
     return { type: "failed", error };
   }
@@ -319,12 +330,13 @@ export class Journal {
     if (this.#fresh?.has(step) === true) this.isBehind = false;
     // The callee's record gives a later run the result of an effect, and a read is made again anyway.
     const isLost = step.kind === "call" && step.effect !== "certain";
-    if (isLost || (isRaced && step.kind !== "read")) this.#hasNews = true;
+    const isNews = isLost || (isRaced && step.kind !== "read");
+    this.#hasNews ||= isNews && !this.hasOnlyDraws;
   }
 
   /** Returns the records that store what is new since the last note. */
   takeNews(): EndedCall[] {
-    const steps = [...new Set(this.#unsaved)].map((step) =>
+    const steps = [...new Set(this.hasOnlyDraws ? [] : this.#unsaved)].map((step) =>
       step.seenAt === 0 ? unseen(step) : step,
     );
     this.#unsaved = [];

@@ -70,7 +70,6 @@ function readOpening(from: ByteReader): Opening {
 function writeRetry(retry: Retry): void {
   writeFlags(retry.isExplained, retry.fallback !== undefined, retry.mayNeedNewTime);
   writer.u8(retry.fallbackLevel);
-  writer.f64(retry.code);
   writeList(retry.expected, writeStep);
   writeList(retry.others, writeStep);
   writeList([...retry.epochs], ([key, epoch]) => {
@@ -87,7 +86,6 @@ function readRetry(from: ByteReader): Retry {
     isExplained,
     mayNeedNewTime,
     fallbackLevel: from.u8(),
-    code: from.f64(),
     expected: readList(from, readStep),
     others: readList(from, readStep),
     epochs: new Map(readList(from, () => [readText(from), from.varint()])),

@@ -1,7 +1,5 @@
 /** Decides how the next run begins, from how this one has ended. */
-import { hash53 } from "../../../codec/hash53.ts";
 import type { EntityName } from "../../../model/ids.ts";
-import type { Turn } from "../../turns/turn.ts";
 import { firstReadings } from "./draws.ts";
 import { unmadeCalls, unseen, type Journal } from "./journal.ts";
 import {
@@ -56,13 +54,13 @@ function drawsBefore(step: Step | undefined): number {
  * The next run is a retry, unless it must first finish an undo.
  * @param isRefusal whether the handler has chosen to fail, rather than thrown
  */
-export function afterFailure(turn: Turn, journal: Journal, isRefusal: boolean): Opening {
+export function afterFailure(journal: Journal, isRefusal: boolean): Opening {
   const at = journal.hasReturned ? Infinity : failedAt(journal, isRefusal);
   const undos = undosOf(madeCalls(journal), at);
   const unfinished = new Set(unfinishedOf(undos));
   if (unfinished.size === 0) {
     const undone = new Set(undos.map(({ key }) => key));
-    return retrying(journal, retryOf(turn, journal, at, undone));
+    return retrying(journal, retryOf(journal, at, undone));
   }
   const { script } = journal;
   const steps = script.steps.map((step) => (unfinished.has(step) ? unseen(step) : step));
@@ -101,18 +99,18 @@ function withoutAnswers(script: Script): Script {
 
 /**
  * Returns how a retry that has returned must begin again, if it has counted on an effect that was undone
- * after all. That is so if the same code has made only the first of the failed run's calls to a key.
+ * after all. That is so if it has made only the first of the failed run's calls to a key.
  */
-export function afterLateUndo(turn: Turn, journal: Journal): Opening | undefined {
+export function afterLateUndo(journal: Journal): Opening | undefined {
   const missing = journal.missing?.all.filter(({ effect }) => effect === "certain") ?? [];
-  if (missing.length === 0 || journal.opening.retry!.code !== codeOf(turn)) return undefined;
+  if (missing.length === 0) return undefined;
   const calls = journal.made.filter(({ step }) => mayStand(step));
   const repeated = new Set(calls.flatMap(({ step, isRepeated }) => (isRepeated ? step.key : [])));
   for (const { step, isRepeated } of calls) if (!isRepeated) repeated.delete(step.key);
   const undos = missing.filter(({ key }) => repeated.has(key));
   if (undos.length === 0) return undefined;
   const undone = new Set(undos.map(({ key }) => key));
-  const retry = retryOf(turn, journal, Infinity, undone);
+  const retry = retryOf(journal, Infinity, undone);
   // The next run is to do what this one has done, and nothing else is expected of it.
   const made = new Set(calls.map(({ step }) => idOfStep(step)));
   const gone = new Set(undos.map(idOfStep));
@@ -128,6 +126,26 @@ export function afterLateUndo(turn: Turn, journal: Journal): Opening | undefined
   };
 }
 
+/**
+ * Gives new names, and so new ids, to the calls that have changed nothing. An operator's retry must get past
+ * an outside service that remembers its refusal of an id.
+ */
+export function forOperator(journal: Journal, opening: Opening): Opening {
+  const { retry } = opening;
+  if (retry === undefined || opening.isUndoing) return opening;
+  const inVain = (step: Step): boolean => step.kind === "call" && step.effect === "none";
+  const keys = new Set(journal.made.flatMap(({ step }) => (inVain(step) ? step.key : [])));
+  const epochs = new Map(retry.epochs);
+  for (const key of keys) epochs.set(key, (epochs.get(key) ?? 0) + 1);
+  const renamed = (step: Step): Step =>
+    inVain(step) && keys.has(step.key) ? { ...step, repeat: step.repeat + repeatsPerEpoch } : step;
+  const fallback = retry.fallback && {
+    ...retry.fallback,
+    steps: retry.fallback.steps.map(renamed),
+  };
+  return { ...opening, retry: { ...retry, epochs, fallback } };
+}
+
 /** The next run begins as if it were the first. */
 export function afterNoEffect(journal: Journal): Opening {
   const { retry } = journal.opening;
@@ -138,12 +156,7 @@ function retrying({ isBehind }: Journal, retry: Retry | undefined): Opening {
   return { script: emptyScript, retry, isComplete: !isBehind, isUndoing: false, stallCount: 0 };
 }
 
-function retryOf(
-  turn: Turn,
-  journal: Journal,
-  failedAt: number,
-  undone: ReadonlySet<EntityName>,
-): Retry {
+function retryOf(journal: Journal, failedAt: number, undone: ReadonlySet<EntityName>): Retry {
   const before = journal.opening.retry;
   const made = madeCalls(journal).filter(({ key }) => !undone.has(key));
   const succeeded = new Set(made.filter(({ effect }) => effect === "certain").map(labelOf));
@@ -176,7 +189,6 @@ function retryOf(
     tried: [...new Set([...tried, ...(carried.length > 0 ? (before?.tried ?? []) : [])])],
     isExplained: failedAt < Infinity,
     mayNeedNewTime,
-    code: codeOf(turn),
   };
 }
 
@@ -232,8 +244,4 @@ function upTo({ steps, seed, readings }: Script, last: Step | undefined): Script
 
 function madeCalls({ made }: Journal): Step[] {
   return made.map(({ step }) => step).filter(mayStand);
-}
-
-function codeOf({ operation }: Turn): number {
-  return hash53(String(operation.run));
 }

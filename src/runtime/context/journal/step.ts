@@ -64,7 +64,7 @@ export interface Retry {
   readonly expected: readonly Step[];
   /** The other calls whose effects stand, such as one that has logged a failure. */
   readonly others: readonly Step[];
-  /** How often the effects on each key have been undone. Each time, its calls get new names. */
+  /** How often the calls of each key have been given new names, as they are when its effects have been undone. */
   readonly epochs: ReadonlyMap<EntityName, number>;
   /** What gives a retry the draws of the failed run, if an effect that stands came after one. */
   readonly fallback: Script | undefined;
@@ -76,8 +76,6 @@ export interface Retry {
   readonly isExplained: boolean;
   /** Whether the failed run had the old time, which may be why it has failed. */
   readonly mayNeedNewTime: boolean;
-  /** A hash of the handler's source. */
-  readonly code: number;
 }
 
 /** How the next run begins. It is stored when a run ends without success, and replaces all earlier notes. */

@@ -4,7 +4,7 @@
  */
 import { decodeValue } from "../../../codec/value-bytes.ts";
 import type { Journal, MadeStep } from "./journal.ts";
-import { errorOf, mayStand, targetOf, type Step } from "./step.ts";
+import { errorOf, handlerOf, mayStand, targetOf, type Step } from "./step.ts";
 
 /**
  * Returns when the handler saw the outcome that explains its failure, or `Infinity` if none does.
@@ -21,8 +21,7 @@ export function failedAt(journal: Journal, isRefusal: boolean): number {
       step.seenAt > 0 && (step === thrown || step.seenAt < (thrown?.madeAt ?? Infinity)),
   );
   const errors = lasting.filter(({ hasFailed }) => hasFailed);
-  const polled = polledIn(made);
-  const noes = lasting.filter(({ step }) => isNo(step, isRefusal) && !polled.has(targetOf(step)));
+  const noes = isRefusal ? noesOf(made, lasting) : [];
   // A setback at a key that the run has changed before may be that of an undo.
   const isForward = ({ step }: MadeStep): boolean =>
     (firstEffect.get(step.key)?.seenAt ?? Infinity) > step.madeAt;
@@ -34,12 +33,24 @@ export function failedAt(journal: Journal, isRefusal: boolean): number {
   return goesOn ? no : error;
 }
 
-/** Returns what the handler was still polling when it failed: it was asking again, or sleeping after an answer. */
-function polledIn(made: readonly MadeStep[]): Set<string> {
-  const open = made.map(({ step }) => step).filter(({ seenAt }) => seenAt === 0);
-  const sleptAt = new Set(open.flatMap(({ kind, madeAt }) => (kind === "sleep" ? madeAt - 1 : [])));
-  const answered = made.map(({ step }) => step).filter(({ seenAt }) => sleptAt.has(seenAt));
-  return new Set([...open, ...answered].map(targetOf));
+/**
+ * Returns the answers that may have led to a refusal. An answer is routine if the handler has had such
+ * an answer before and gone on to an effect, or is still polling.
+ */
+function noesOf(made: readonly MadeStep[], lasting: readonly MadeStep[]): MadeStep[] {
+  const steps = made.map(({ step }) => step);
+  const routine = new Set(
+    steps.filter(({ kind, seenAt }) => kind === "call" && seenAt === 0).map(handlerOf),
+  );
+  const passed = new Set<string>();
+  const sinceEffect: string[] = [];
+  for (const step of steps) {
+    if (mayStand(step)) for (const handler of sinceEffect.splice(0)) passed.add(handler);
+    if (!isAnswer(step)) continue;
+    if (passed.has(handlerOf(step))) routine.add(handlerOf(step));
+    sinceEffect.push(handlerOf(step));
+  }
+  return lasting.filter(({ step }) => isAnswer(step) && !routine.has(handlerOf(step)));
 }
 
 /** Leaves out the steps that the handler has tried again with success. */
@@ -62,13 +73,13 @@ export function thrownStepOf({ made, thrown }: Journal): Step | undefined {
 
 /** Whether a call has changed nothing, and has not said no either. */
 export function isRead(step: Step): boolean {
-  return isNo(step, true) && !isNo(step, false);
+  const answer = step.answer as Uint8Array;
+  return isAnswer(step) && (answer.length === 0 || Boolean(decodeValue(answer)));
 }
 
-/** Whether an answer may have said no. Any answer that changed nothing may have led to a refusal. */
-function isNo({ kind, effect, answer }: Step, isRefusal: boolean): boolean {
-  if (kind !== "call" || effect !== "none" || !ArrayBuffer.isView(answer)) return false;
-  return isRefusal || (answer.length > 0 && !decodeValue(answer));
+/** Whether a call has returned without changing anything. */
+function isAnswer({ kind, effect, answer }: Step): boolean {
+  return kind === "call" && effect === "none" && ArrayBuffer.isView(answer);
 }
 
 /** Returns when the last setback was seen, or else the first of those that were under way together with it. */
