@@ -6,8 +6,6 @@
 export const limits = {
   /** The maximum length of a key, in UTF-8 bytes. */
   keyBytesMax: 512,
-  /** The maximum number of unique values that one key holds. */
-  claimsMax: 256,
   /** The maximum length of a function, handler or query name, in UTF-16 units. */
   nameLengthMax: 128,
   /**
@@ -96,14 +94,10 @@ export const limits = {
    * The maximum number of tasks per entity. `taskRecordsBytesMax` bounds their records together.
    */
   tasksMax: 256,
-  taskRecordsBytesMax: 8 * 1024 * 1024,
   /** How many failed tasks an entity keeps. `failedTasksBytesMax` bounds their total size. */
   failedTasksMax: 50_000,
   failedTasksBytesMax: 64 * 1024 * 1024,
 
-  /** The maximum encoded size of one broadcast. */
-  broadcastBytesMax: 64 * 1024,
-  broadcastsPerRunMax: 256,
   /**
    * The bytes of broadcasts that a client buffers for one reader; beyond it the oldest are dropped.
    */
@@ -112,9 +106,6 @@ export const limits = {
   /** The maximum number of indexed values per function. */
   indexValuesMax: 32,
   indexTextLengthMax: 1_024,
-  /** The maximum number of elements in an indexed array, and of characters in all of them. */
-  indexElementsMax: 10_000,
-  indexArrayTextMax: 524_288,
   /** The maximum number of groups in the result of `total`. */
   groupsMax: 100_000,
   /** The maximum number of matches of a watched search. */

@@ -310,13 +310,9 @@ export interface ReplyMessage {
   readonly value: Uint8Array;
 }
 
-export const replyFlags = {
-  degraded: 1,
-  fromDedupe: 2,
-  seen: 4,
-  synced: 8,
-  unchanged: 16,
-} as const;
+export const replyFlags = { degraded: 1, fromDedupe: 2, seen: 4, synced: 8 } as const;
+/** A reply flag that only nodes see: the nested call has changed nothing. */
+export const unchangedFlag = 16;
 
 /** How far a nested call got before it failed: its handler has begun, and it has changed other keys. */
 export const failureFlags = { hasRun: 2, hadEffects: 4 } as const;

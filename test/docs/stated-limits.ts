@@ -14,6 +14,10 @@ import { firingsMax } from "../../src/features/timers/timer-delivery.ts";
 import { capacityInWindows, shares } from "../../src/runtime/scheduler/work-queue.ts";
 import { afterCommitMax } from "../../src/runtime/turns/turn.ts";
 import { wordLimits } from "../../src/features/search/query/words.ts";
+import { broadcastBytesMax, broadcastsPerRunMax } from "../../src/features/broadcast/context.ts";
+import { indexElementsMax, indexArrayTextMax } from "../../src/features/search/indexed-values.ts";
+import { claimsMax } from "../../src/features/unique/claims.ts";
+import { taskRecordsBytesMax } from "../../src/features/tasks/stored-task.ts";
 import { limits } from "../../src/model/limits.ts";
 import { maxValueDepth } from "../../src/model/value.ts";
 import { computeQueueMax } from "../../src/features/compute/thread-pool.ts";
@@ -67,11 +71,11 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "queued calls": count(limits.entityQueueMax),
   "undelivered sent calls": count(sendsMax),
   "total size of undelivered sent calls": bytes(outboxBytesMax),
-  "unique values": count(limits.claimsMax),
+  "unique values": count(claimsMax),
   "pending timers": count(timersMax),
   "total size of timer inputs": bytes(timerInputBytesMax),
   "[tasks](tasks.md) that have not ended": count(limits.tasksMax),
-  "total size of their inputs and records": bytes(limits.taskRecordsBytesMax),
+  "total size of their inputs and records": bytes(taskRecordsBytesMax),
   "failed tasks kept": count(limits.failedTasksMax),
   "total size of failed tasks": bytes(limits.failedTasksBytesMax),
   "sends kept after an error (512 bytes each, plus data)": bytes(parkedBytesMax),
@@ -87,8 +91,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "rows returned by one `range`": bytes(tableLimits.rangeBytesMax),
   "values in an index": count(limits.indexValuesMax),
   "a string in an index": `${count(limits.indexTextLengthMax)} characters`,
-  "elements of an array in an index": count(limits.indexElementsMax),
-  "all strings of such an array, or of `words`": `${count(limits.indexArrayTextMax)} characters`,
+  "elements of an array in an index": count(indexElementsMax),
+  "all strings of such an array, or of `words`": `${count(indexArrayTextMax)} characters`,
   "words in an indexed text": count(wordLimits.indexWordsMax),
   "words or `all` values in a condition": count(wordLimits.searchTermsMax),
   "text of a `words` condition": `${count(wordLimits.searchTextLengthMax)} characters`,
@@ -104,8 +108,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "total size of those deliveries (a stuck key holds at least one)": bytes(outboxBytesMax / 2),
   "deliveries queued for a function's slow keys (consecutive events count once per key)": `up to ${count(queuedRunsMax)}`,
   "`eventsKept`": count(limits.eventsKeptMax),
-  "encoded data of a broadcast": bytes(limits.broadcastBytesMax),
-  "broadcasts per handler run": count(limits.broadcastsPerRunMax),
+  "encoded data of a broadcast": bytes(broadcastBytesMax),
+  "broadcasts per handler run": count(broadcastsPerRunMax),
   "unread broadcasts (256 bytes each, plus data)": bytes(limits.broadcastBacklogBytes),
   "unsent data on a listener's connection": bytes(slowClientResyncBytes),
   "keys starting to follow one key at the same time": count(enrolmentsMax),

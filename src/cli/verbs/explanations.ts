@@ -52,7 +52,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     effect: "if `indeterminate`",
     retried: "yes",
     advice:
-      "Handlers waited for each other, or one met a transaction, and the younger call was aborted; or `ctx.transact` could not wait for a key. If this persists, use `transaction` or `ctx.send`, or always call keys in the same order.",
+      "Handlers or transactions waited for each other, and the youngest call was aborted; or `ctx.transact` could not wait for a key. If this persists, use `transaction` or `ctx.send`, or always call keys in the same order.",
   },
   deadline_exceeded: {
     effect: "if `indeterminate`",

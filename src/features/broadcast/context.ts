@@ -4,13 +4,16 @@
  */
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
-import { limits } from "../../model/limits.ts";
 import { checkValue } from "../../model/value-check.ts";
 import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Listeners } from "./listeners.ts";
+
+/** The maximum encoded size of one broadcast. */
+export const broadcastBytesMax = 64 * 1024;
+export const broadcastsPerRunMax = 256;
 
 /**
  * Creates `ctx.broadcast`. Values are encoded immediately, so a handler may modify them afterwards.
@@ -31,10 +34,10 @@ export function broadcastMember(values: ValueCodec, listeners: Listeners): Conte
     (data: unknown, ...extra: unknown[]) => {
       checkEnd("broadcast", data, extra, "a broadcast is one value: use an object");
       const broadcasts = unsentOf(writing(turn, "broadcast"));
-      if (broadcasts.length >= limits.broadcastsPerRunMax) throw turn.letPass(tooMany(turn));
+      if (broadcasts.length >= broadcastsPerRunMax) throw turn.letPass(tooMany(turn));
       const bytes = values.encode(checkValue(data, "data"));
-      if (bytes.length > limits.broadcastBytesMax) {
-        const problem = `its data is above ${limits.broadcastBytesMax} bytes; send it in parts`;
+      if (bytes.length > broadcastBytesMax) {
+        const problem = `its data is above ${broadcastBytesMax} bytes; send it in parts`;
         throw new DataError("too_large", "ctx.broadcast", problem);
       }
       // A copy: the encoded bytes are a view into a larger buffer.
@@ -43,6 +46,6 @@ export function broadcastMember(values: ValueCodec, listeners: Listeners): Conte
 }
 
 function tooMany({ label }: Turn): LatticeError {
-  const most = `at most ${limits.broadcastsPerRunMax} calls of ctx.broadcast in one run`;
+  const most = `at most ${broadcastsPerRunMax} calls of ctx.broadcast in one run`;
   return new LatticeError("too_large", `${label}: ${most}; broadcast one array instead`);
 }

@@ -14,6 +14,10 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { isWordList, type Cell, type Row, type WordList } from "./query/row.ts";
 import { wordsOf } from "./query/words.ts";
 
+/** The maximum number of elements in an indexed array, and of characters in all of them. */
+export const indexElementsMax = 10_000;
+export const indexArrayTextMax = 524_288;
+
 /** The largest magnitude of an indexed number, chosen so that sums cannot overflow. */
 const numberMax = 1e290;
 /** The substitute for a text that the index cannot hold. */
@@ -139,11 +143,11 @@ function blankOf(index: object): Row["values"] {
 /** Returns a value as the index holds it, or `undefined` if it cannot. An array is copied. */
 function cellOf(value: unknown): Cell | undefined {
   if (!Array.isArray(value)) return fits(value) ? value : undefined;
-  if (value.length > limits.indexElementsMax) return undefined;
+  if (value.length > indexElementsMax) return undefined;
   const elements = [...(value as unknown[])].map((element) => element ?? null);
   let textLength = 0;
   for (const element of elements) if (typeof element === "string") textLength += element.length;
-  return textLength <= limits.indexArrayTextMax && elements.every(fits) ? elements : undefined;
+  return textLength <= indexArrayTextMax && elements.every(fits) ? elements : undefined;
 }
 
 /** Returns the words of some texts, or `undefined` if the index cannot hold them. */
@@ -155,7 +159,7 @@ function wordListOf(
   // Imported data may have a number where the types promise a string, such as the title 1984.
   if (!texts.every((text) => typeof text === "string" || Number.isFinite(text))) return undefined;
   const text = texts.join(" ");
-  if (text.length > limits.indexArrayTextMax) return undefined;
+  if (text.length > indexArrayTextMax) return undefined;
   const digest = hash53(text);
   const known = former?.()?.values[name];
   if (isWordList(known) && known.digest === digest) return known;

@@ -24,6 +24,8 @@ import type { Entity } from "../../state/entity.ts";
 import { scalarBytesOf } from "../../state/envelope/failed-task-records.ts";
 import { TaskRecords, taskRecordsBytes } from "../../state/envelope/task-records.ts";
 
+export const taskRecordsBytesMax = 8 * 1024 * 1024;
+
 export interface Start {
   readonly id: string;
   readonly name: string;
@@ -327,11 +329,11 @@ function isCurrent(task: StoredTask, step: string, { state, until = 0 }: OpenSte
 
 /** Whether an entity's task records have room for this many more bytes. */
 export function hasRoom({ contents }: Entity, bytes: number): boolean {
-  const left = limits.taskRecordsBytesMax - bytes;
+  const left = taskRecordsBytesMax - bytes;
   return scalarBytesOf(contents) <= left || taskRecordsBytes(contents) <= left;
 }
 
-export const taskRecordsAreFull = `the tasks of one key may record ${limits.taskRecordsBytesMax} bytes`;
+export const taskRecordsAreFull = `the tasks of one key may record ${taskRecordsBytesMax} bytes`;
 
 /**
  * Validates and encodes a task's input or result for storage.

@@ -52,6 +52,8 @@ export interface TimerDeliveryOptions {
   perform(task: TimerTask, done: TimerDone): void;
   /** Called once for a timer whose handler failed with a final error. */
   refused(task: TimerTask, error: LatticeError): void;
+  /** Called for a timer that is no longer listed, although an unfinished run may have changed other keys. */
+  abandoned?(task: TimerTask): void;
 }
 
 /** How many timers a node may be firing concurrently, not counting those that have stalled. */
@@ -153,6 +155,7 @@ export class TimerDelivery {
     if (before !== undefined && !isWaiting) this.#forget(before);
     const pending = isWaiting ? before : new Pending(all, timer);
     if (!isWaiting) this.#count += 1;
+    if (isWaiting) this.#reportIfHalfDone(pending);
     pending.timer = timer;
     pending.attempts = 0;
     pending.isReady = false;
@@ -167,12 +170,18 @@ export class TimerDelivery {
     return pending;
   }
 
+  #reportIfHalfDone(pending: Pending): void {
+    if (pending.setbacks?.isHalfDone === true && !pending.isOver && !pending.isRefused)
+      this.#options.abandoned?.(pending);
+  }
+
   #forgetUntold(all: EntityTimers, round: number): void {
     for (const pending of all.pending.values()) if (pending.toldIn !== round) this.#forget(pending);
   }
 
   #forget(pending: Pending): void {
     pending.isGone = true;
+    if (!pending.isFiring) this.#reportIfHalfDone(pending);
     pending.all.pending.delete(pending.timer.id);
     this.#options.scheduler.cancel(pending);
     this.#count -= 1;
@@ -205,7 +214,9 @@ export class TimerDelivery {
       ended();
       return;
     }
+    pending.isFiring = true;
     this.#options.perform(pending, (error, isOwnFault = false) => {
+      pending.isFiring = false;
       this.#ended(pending, error, isOwnFault);
       this.#queueNext(pending.all);
       ended();
@@ -218,8 +229,9 @@ export class TimerDelivery {
       if (!pending.isRefused) this.#firedCount += 1;
       return;
     }
-    if (pending.isGone) return;
     const setbacks = (pending.setbacks ??= new Setbacks());
+    setbacks.isHalfDone ||= error.indeterminate && error.code !== "indeterminate";
+    if (pending.isGone) return this.#reportIfHalfDone(pending);
     if (pending.isRefused) this.#retry(pending, error, true);
     else if (isFinal(error)) this.#refuse(pending, error);
     else if (error.code === "aborted" && setbacks.countCircle() >= expiryCirclesMax)
@@ -267,6 +279,8 @@ class Setbacks {
   placeAt = -Infinity;
   /** Whether the `onExpire` of another key has had to wait for this one. */
   isAwaited = false;
+  /** Whether a run was cut short after it had called handlers. */
+  isHalfDone = false;
   #failingSinceAt = Infinity;
   #circleCount = 0;
 
@@ -305,6 +319,7 @@ class Pending implements TimerTask, Job {
   setbacks: Setbacks | undefined = undefined;
   /** Whether the timer is due, and waits only for others of its entity. */
   isReady = false;
+  isFiring = false;
   /**
    * Whether the timer has fired or been dropped, but is still listed among the committed timers.
    */

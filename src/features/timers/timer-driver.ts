@@ -26,6 +26,10 @@ import { lastingName } from "../../runtime/turns/call-records.ts";
 import type { SendId } from "../../state/envelope/send.ts";
 import { ageOfTimer, callOfTimer, nameOfTimer } from "./timer-turn.ts";
 
+const abandonedWarning =
+  "a timer was cancelled or replaced between two runs, and what its first run has called stays: " +
+  "check those keys, and use a transaction or ctx.send in timers that can be cancelled";
+
 /**
  * How long a due timer waits for a handler that this node lacks. The handler may yet be deployed,
  * because the timer may have been set by newer code, during a deploy or before a rollback.
@@ -72,6 +76,12 @@ export class TimerDriver {
       perform: (task, done) => {
         const hasBegun = runtime.defects.run(() => this.#perform(task, done));
         if (!hasBegun) done(new LatticeError("unavailable", "it did not begin"));
+      },
+      abandoned: ({ entity, timer: { id, operation } }) => {
+        const { partitions } = runtime;
+        // Otherwise the timer has only moved to another primary.
+        if (partitions.isPrimary(partitions.partitionOf(entity)))
+          platform.logger.warn(abandonedWarning, { entity, id, operation });
       },
       refused: ({ entity, timer: { id, operation } }, { code, message }) => {
         events.tell({ type: "timer.failed", entity, id, operation, code, message });

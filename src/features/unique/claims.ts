@@ -12,6 +12,9 @@ import { claimsField } from "../../state/crdt/field-tag.ts";
 import type { Entity } from "../../state/entity.ts";
 import { ifCommitted } from "../../state/settled.ts";
 
+/** The maximum number of unique values that one key holds. */
+export const claimsMax = 256;
+
 /** The function name of claim keys. It has no definition. */
 export const claimFunction = "latticework.claim";
 
@@ -47,8 +50,8 @@ export function claimsFor(functionName: string, name: string, given: unknown): C
 }
 
 export function checkClaimCount(count: number): void {
-  if (count <= limits.claimsMax) return;
-  const problem = `a key can hold ${limits.claimsMax} unique values: spread them over more keys`;
+  if (count <= claimsMax) return;
+  const problem = `a key can hold ${claimsMax} unique values: spread them over more keys`;
   throw new DataError("too_large", "claims", problem);
 }
 

@@ -25,6 +25,7 @@ import { noneTried } from "../../routing/target.ts";
 import {
   failureFlags,
   replyFlags,
+  unchangedFlag,
   type CallMessage,
   type FailureMessage,
   type ReplyMessage,
@@ -330,7 +331,7 @@ export class NodeCall
       node: message.node,
       seen: message.seen,
       record: this.#recordUse(
-        (message.flags & replyFlags.unchanged) !== 0,
+        (message.flags & unchangedFlag) !== 0,
         (message.flags & replyFlags.fromDedupe) !== 0,
       ),
     });

@@ -16,6 +16,7 @@ import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import {
   failureFlags,
   replyFlags,
+  unchangedFlag,
   type CallMessage,
   type FailureMessage,
   type ReplyMessage,
@@ -132,7 +133,7 @@ export class ServedCall implements TurnRequest {
             (outcome.degraded ? replyFlags.degraded : 0) |
             (outcome.synced ? replyFlags.synced : 0) |
             (outcome.fromDedupe ? replyFlags.fromDedupe : 0) |
-            (outcome.isUnchanged === true ? replyFlags.unchanged : 0) |
+            (outcome.isUnchanged === true ? unchangedFlag : 0) |
             (outcome.seen.length > 0 ? replyFlags.seen : 0),
           copies: outcome.copies,
           hops: this.#call.hop,

@@ -144,6 +144,7 @@ class MadeAsk {
     if (isCall && how === "answered") this.#endRunIfAstray(journal, step, given);
     if (turn.isRevoked) return this.#deliver(given, false);
     step.hasFailed = end.type === "failed";
+    if (step.step.kind === "stateless" && hasChangedNothing(end)) journal.statelessInVainCount += 1;
     journal.arrived(step, () => this.#deliver(end, how === "replayed"));
   }
 

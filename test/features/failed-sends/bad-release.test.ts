@@ -171,8 +171,9 @@ test("a source waits rather than drop, says so, and goes on when there is room",
 test("redelivery gives up on a key whose outbox stays full, and the rest are kept", async () => {
   const { order, all, overview } = await open(["a"]);
   await order("throw", 800);
-  assert.deepEqual(await all("redeliver", "hang"), [768, "cart/ann: its outbox stays full."]);
-  assert.equal((await overview()).refusedSendCount, 32);
+  // A retry takes two places in the outbox, one of them for its announcement.
+  assert.deepEqual(await all("redeliver", "hang"), [384, "cart/ann: its outbox stays full."]);
+  assert.equal((await overview()).refusedSendCount, 416);
 });
 
 test("parked calls that are refused on redelivery are all kept", async () => {
@@ -187,7 +188,7 @@ test("redelivered events take only a small part of their follower's window", asy
   const { cluster, till, all } = await open(["a"]);
   await cluster.settled(till.ring(1_000));
   await cluster.sleep(10_000);
-  assert.deepEqual(await all("redeliver", "hang"), [768, "till/1: its outbox stays full."]);
+  assert.deepEqual(await all("redeliver", "hang"), [384, "till/1: its outbox stays full."]);
 });
 
 test("large redelivered calls leave room for live sends", async () => {

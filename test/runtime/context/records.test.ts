@@ -32,7 +32,13 @@ const job = define({
     async poll(ctx) {
       while (!(await ctx.get(lock, "a").take())) await ctx.sleep(200);
     },
-    later: (ctx, handler: "nested" | "poll"): void => void ctx.schedule(handler, { inMs: 0 }),
+    later: (ctx, handler: "nested" | "poll" | "hang"): void =>
+      void ctx.schedule(handler, { inMs: 0, id: "it" }),
+    cancel: (ctx): void => void ctx.cancelTimer("it"),
+    async hang(ctx) {
+      await ctx.get(lock, "a").add();
+      if (ctx.state.count.value === 0) await ctx.sleep(5_000);
+    },
   },
 });
 
@@ -83,4 +89,15 @@ test("an attempt that arrives after its call was answered with no does not take 
   assert.equal(take(20, true), "false");
   s.call("lock/a free");
   assert.deepEqual([take(10, false), take(20, false), take(30, false)], ["false", "false", "true"]);
+});
+
+test("a timer that is cancelled between two runs is logged, if it has had an effect", async (t) => {
+  for (const isCancelled of [true, false]) {
+    const { handle, done, time, warnings } = await open(t);
+    await done(handle.later("hang"));
+    await time.sleep(1_000);
+    await done(isCancelled ? handle.cancel() : handle.plain());
+    await time.sleep(10_000);
+    assert.equal(warnings.filter((line) => line.includes("was cancelled")).length, +isCancelled);
+  }
 });

@@ -212,3 +212,35 @@ test("in an operator's retry, a call that was refused has a new id", async (t) =
   await shop.retry("timer");
   assert.deepEqual([callIds.length, new Set(callIds).size], [3, 3]);
 });
+
+test("a batch that has gone on after a failure has undone nothing", async (t) => {
+  const shop = await openShop(t, async (ctx) => {
+    const errors: unknown[] = [];
+    for (const wage of [1, 2, 3]) {
+      try {
+        await ctx.get(account, `worker-${wage}`).add(wage);
+        await ctx.get(account, "company").add(-wage);
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (errors.length > 0) throw errors[0];
+  });
+  await shop.close("worker-2");
+  await shop.run("send");
+  await shop.retry("send");
+  await shop.close("worker-2", false);
+  await shop.retry("send");
+  assert.deepEqual(await shop.entries("company"), [-1, -3, -2]);
+});
+
+test("a key that has said no is asked again, although it has consulted a function without state", async (t) => {
+  const shop = await openShop(t, async (ctx) => {
+    if (!(await ctx.get(account, "gate").consult())) throw new Error("not yet");
+  });
+  await shop.close("gate");
+  await shop.run("timer");
+  await shop.close("gate", false);
+  await shop.retry("timer");
+  assert.deepEqual(await shop.results(), [null]);
+});

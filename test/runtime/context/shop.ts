@@ -10,6 +10,8 @@ export type Context = HandlerContext<typeof state>;
 /** The `ctx.callId` of every run of `account.add`, as an outside service would see them. */
 export const callIds: string[] = [];
 
+const rules = define({ handlers: { allows: (_, isClosed: boolean) => !isClosed } });
+
 export const account = define({
   state: { entries: crdt.list<number>(), isClosed: crdt.register(false) },
   handlers: {
@@ -28,6 +30,7 @@ export const account = define({
       await ctx.get(account, "fees").add(1);
       await ctx.get(account, to).add(1);
     },
+    consult: (ctx): Promise<boolean> => ctx.get(rules, "r").allows(ctx.state.isClosed.value),
     close: (ctx, isClosed: boolean) => ctx.state.isClosed.set(isClosed),
   },
   queries: { entries: (ctx) => ctx.state.entries.toArray() },
@@ -73,7 +76,7 @@ export type Caller = (typeof callers)[number];
 export async function openShop(t: TestContext, work: Work, nodes = 1) {
   current = work;
   callIds.length = 0;
-  const functions = { account, order, sloth, till };
+  const functions = { account, order, rules, sloth, till };
   const cluster = await createTestCluster({ functions, nodes, partitions: 4 });
   t.after(() => cluster.close());
   const handle = cluster.client.get("order", "o");

@@ -5,6 +5,7 @@ import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import { isFinal } from "../../outbox/redelivery.ts";
 import { accidental, isDeliberate } from "../../turns/deliberate-refusal.ts";
 import { turnError } from "../../turns/turn-failures.ts";
+import { turnLogger } from "../../turns/turn-log.ts";
 import { isBackgroundWork, isUnattended } from "../../turns/turn-request.ts";
 import type { TurnServices } from "../../turns/turn-services.ts";
 import type { Turn } from "../../turns/turn.ts";
@@ -64,7 +65,7 @@ export function endFailedRun(
   const journal = turn.hasRun ? lastJournalOf(turn, services, entity) : undefined;
   if (journal === undefined || journal.hasOnlyDraws) return [];
   const isAccident = !isDeliberate(error);
-  const isKept = isFinal(error) && isUnattended(turn.request) && mustBeKept(journal, isAccident);
+  const isKept = mustBeKept(turn, journal, error);
   if (!isKept && !isWorthClosing(journal, error)) return [];
   const opening = openingAfter(turn, journal, error);
   if (journal.opening.isUndoing && !opening.isUndoing && !journal.hasReturned) return opening;
@@ -90,9 +91,11 @@ function openingAfter(turn: Turn, journal: Journal, error: LatticeError): Openin
   return isInterrupted ? afterInterruption(journal) : afterFailure(journal, turn.hasRefused);
 }
 
-/** A run that was lost may have had effects without a note, which this one has not got to. */
-function mustBeKept(journal: Journal, isAccident: boolean): boolean {
-  return journal.hasEffects || (isAccident && journal.isBehind && journal.mayHaveTwin);
+/** Whether an operator's retry of failed work could repeat an effect. */
+function mustBeKept(turn: Turn, journal: Journal, error: LatticeError): boolean {
+  if (!isFinal(error) || !isUnattended(turn.request)) return false;
+  // A run that was lost may have had effects without a note, which this one has not got to.
+  return journal.hasEffects || (!isDeliberate(error) && journal.isBehind && journal.mayHaveTwin);
 }
 
 /** After an abort, the next run must know that this one has made no further calls. */
@@ -101,10 +104,21 @@ function isWorthClosing(journal: Journal, { code }: LatticeError): boolean {
 }
 
 /** Returns how a retry whose handler has returned must begin again, if its result cannot stand. */
-export function correctionOf(journal: Journal): Opening | undefined {
+export function correctionOf(
+  turn: Turn,
+  { platform }: TurnServices,
+  journal: Journal,
+): Opening | undefined {
   const lateUndo = afterLateUndo(journal);
-  return lateUndo ?? (journal.blamesDraws(undefined) ? withOldDraws(journal) : undefined);
+  if (lateUndo === undefined)
+    return journal.blamesDraws(undefined) ? withOldDraws(journal) : undefined;
+  turnLogger(turn, platform.logger).warn(lateUndoWarning);
+  return lateUndo;
 }
+
+const lateUndoWarning =
+  "a retry has left out the failed run's last calls of a key, which seem to have been an undo, " +
+  "so it makes the earlier calls of that key again";
 
 /** Returns the records for a nested call that has changed nothing, and may be made again under its name. */
 export function recordsOfNoEffect(journal: Journal | undefined): EndedCall[] {

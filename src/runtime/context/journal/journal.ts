@@ -96,6 +96,11 @@ export class Journal {
   replayedAt = -Infinity;
   /** Whether the handler has returned, so that nothing it did was a response to its own failure. */
   hasReturned = false;
+  /**
+   * How many stateless calls have changed no key. They may have passed a draw to an outside service, so a
+   * replay still goes up to them.
+   */
+  statelessInVainCount = 0;
   /** What the handler has thrown, once it has. */
   thrown: unknown = undefined;
   /** How many calls wait because they differ from those of an earlier run (`../changed-ask.ts`). */
@@ -147,7 +152,10 @@ export class Journal {
   get hasEffects(): boolean {
     const { retry } = this.opening;
     const standingCount = retry === undefined ? 0 : retry.expected.length + retry.others.length;
-    return standingCount > 0 || this.#steps.some(({ effect }) => effect !== "none");
+    return (
+      standingCount > 0 ||
+      this.#steps.filter(({ effect }) => effect !== "none").length > this.statelessInVainCount
+    );
   }
 
   /** Whether the handler has observed something that a later run could not find out without a note. */
@@ -328,10 +336,7 @@ export class Journal {
     step.drawn = this.draws.counts;
     if (this.#unsaved.at(-1) !== step) this.#unsaved.push(step);
     if (this.#fresh?.has(step) === true) this.isBehind = false;
-    // The callee's record gives a later run the result of an effect, and a read is made again anyway.
-    const isLost = step.kind === "call" && step.effect !== "certain";
-    const isNews = isLost || (isRaced && step.kind !== "read");
-    this.#hasNews ||= isNews && !this.hasOnlyDraws;
+    this.#hasNews ||= !this.hasOnlyDraws && isNews(step, isRaced);
   }
 
   /** Returns the records that store what is new since the last note. */
@@ -349,6 +354,11 @@ export class Journal {
   close(opening: Opening): EndedCall[] {
     return this.storage.add({ added: emptyScript, opening, hasEarlierIds: this.hasEarlierIds });
   }
+}
+
+/** The callee's record gives a later run the result of an effect, and a read is made again anyway. */
+function isNews({ kind, effect }: Step, isRaced: boolean): boolean {
+  return (kind === "call" && effect !== "certain") || (isRaced && kind !== "read");
 }
 
 /** Returns a step as it was before the handler saw its outcome. Only the result of an effect is sure to stay. */

@@ -56,7 +56,7 @@ function drawsBefore(step: Step | undefined): number {
  */
 export function afterFailure(journal: Journal, isRefusal: boolean): Opening {
   const at = journal.hasReturned ? Infinity : failedAt(journal, isRefusal);
-  const undos = undosOf(madeCalls(journal), at);
+  const undos = undosOf(journal, at);
   const unfinished = new Set(unfinishedOf(undos));
   if (unfinished.size === 0) {
     const undone = new Set(undos.map(({ key }) => key));

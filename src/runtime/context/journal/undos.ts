@@ -4,7 +4,7 @@
  */
 import { decodeValue } from "../../../codec/value-bytes.ts";
 import type { Journal, MadeStep } from "./journal.ts";
-import { errorOf, handlerOf, mayStand, targetOf, type Step } from "./step.ts";
+import { errorOf, handlerOf, labelOf, mayStand, targetOf, type Step } from "./step.ts";
 
 /**
  * Returns when the handler saw the outcome that explains its failure, or `Infinity` if none does.
@@ -89,9 +89,25 @@ function firstOfLast(setbacks: readonly MadeStep[]): number | undefined {
 }
 
 /** Returns the calls that came after the failure, on keys that the run had changed before it. */
-export function undosOf(calls: readonly Step[], failedAt: number): Step[] {
-  const changed = new Set(calls.flatMap(({ key, madeAt }) => (madeAt < failedAt ? key : [])));
-  return calls.filter(({ key, madeAt }) => madeAt > failedAt && changed.has(key));
+export function undosOf({ made }: Journal, failedAt: number): Step[] {
+  const steps = made.map(({ step }) => step);
+  const calls = steps.filter(mayStand);
+  const before = calls.filter(({ madeAt }) => madeAt < failedAt);
+  const after = calls.filter(({ madeAt }) => madeAt > failedAt);
+  const changed = new Set(before.map(({ key }) => key));
+  const [labels, targets] = [new Set(before.map(labelOf)), new Set(before.map(targetOf))];
+  // A loop has gone on if what has failed on one key has succeeded on a further one.
+  const failed = steps.find(({ seenAt }) => seenAt === failedAt);
+  const next = after.find((step) => !changed.has(step.key) && isAlike(step, failed));
+  const goesOn = (step: Step): boolean =>
+    next !== undefined && (step.madeAt > next.madeAt || !isAlike(step, next));
+  const isRepetition = (step: Step): boolean =>
+    labels.has(labelOf(step)) || (targets.has(targetOf(step)) && goesOn(step));
+  return after.filter((step) => changed.has(step.key) && !isRepetition(step));
+}
+
+function isAlike(step: Step, other: Step | undefined): boolean {
+  return other !== undefined && handlerOf(step) === handlerOf(other);
 }
 
 /** Returns the undos whose outcome is unknown, and that the handler has not repeated with success. */
