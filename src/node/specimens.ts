@@ -27,6 +27,7 @@ import { NodeCall } from "../runtime/calls/node-call.ts";
 import { ServedCall } from "../runtime/calls/served-call.ts";
 import { SharedRun, SharingRequest } from "../runtime/calls/shared-runs.ts";
 import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
+import { MadeAsk } from "../runtime/context/ask.ts";
 import { Draws } from "../runtime/context/journal/draws.ts";
 import { MadeStep } from "../runtime/context/journal/journal.ts";
 import { Place as OutcomePlace } from "../runtime/context/journal/outcome-order.ts";
@@ -98,6 +99,7 @@ const transient = [
   OpenChange,
   TurnPromise,
   Draws,
+  MadeAsk,
   MadeStep,
   Storage,
   TurnRun,

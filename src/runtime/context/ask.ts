@@ -63,9 +63,9 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       const prepared = orDoom(turn, () => prepare(turn, services, call, isHandler));
       // The calls of a transaction leave nothing behind if this turn fails.
       const mayChange = isHandler && part === undefined;
-      const open = turn.beginAsk();
-      const made = new MadeAsk(turn, services, { ...prepared, open, mayChange, resolve, reject });
-      const { request, step } = prepared;
+      const { request, step, hasOwnLimit } = prepared;
+      const parts = { step, hasOwnLimit, open: turn.beginAsk(), mayChange, resolve, reject };
+      const made = new MadeAsk(turn, services, parts);
       turn.countRead(1);
       if (mayChange) {
         turn.countChangingAsk(1);
@@ -101,7 +101,7 @@ interface PreparedAsk {
   readonly hasOwnLimit: boolean;
 }
 
-interface AskParts extends PreparedAsk {
+interface AskParts extends Omit<PreparedAsk, "request"> {
   readonly open: OpenAsk;
   readonly mayChange: boolean;
   readonly resolve: (value: Value | undefined) => void;
@@ -112,7 +112,7 @@ interface AskParts extends PreparedAsk {
 type HowEnded = "answered" | "replayed" | "held";
 
 /** An ask of a turn, from when it is made until the handler has its outcome. */
-class MadeAsk {
+export class MadeAsk {
   readonly turn: Turn;
   readonly services: TurnServices;
   readonly open: OpenAsk;
@@ -331,7 +331,8 @@ function identify(
   if (journal === undefined)
     return { name: nameOfPart(turn, services, number, { key, digest }), step: undefined };
   const step = beginCall(turn, journal, { kind: "call", key, operation, digest });
-  const path = { digest, repeat: step.step.repeat, ...placeOf(journal, step) };
+  const { ordinal, rank } = placeOf(journal, step);
+  const path = { digest, repeat: step.step.repeat, ordinal, rank };
   return { name: nameOfCall(turn, services, number, path), step };
 }
 

@@ -74,8 +74,7 @@ export function numberText(number: number): string {
 }
 
 export function numberOf(text: string): number {
-  const [high = "", low = ""] = text.split("_");
-  return parseInt(high, 32) * 2 ** 27 + parseInt(low, 32);
+  return parseInt(text, 32) * 2 ** 27 + parseInt(text.slice(text.indexOf("_") + 1), 32);
 }
 
 /** Begins the paths of the records of all asks that one call has made. */

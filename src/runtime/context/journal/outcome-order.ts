@@ -58,7 +58,9 @@ export class OutcomeOrder {
   constructor(code: RunningCode, recorded: readonly Step[], seen: Seen) {
     this.#code = code;
     this.#seen = seen;
-    this.#recorded = recorded.flatMap(({ seenAt }) => seenAt || []).sort((a, b) => b - a);
+    this.#recorded = [];
+    for (const { seenAt } of recorded) if (seenAt > 0) this.#recorded.push(seenAt);
+    this.#recorded.sort((a, b) => b - a);
     this.#lastRank = this.#recorded[0] ?? 0;
   }
 
