@@ -44,6 +44,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.memory.look();
       parts.detours.look();
       parts.upgrade.look();
+      parts.clients.tellTime();
       parts.partitions.intake.look();
       parts.partitions.checkpoints.look();
       forgetPeers(parts);

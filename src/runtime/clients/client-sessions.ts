@@ -69,6 +69,8 @@ interface Session extends ConnectedClient {
 export class ClientSessions {
   readonly #options: ClientSessionsOptions;
   readonly #sessions = new Map<number, Session>();
+  /** The sessions that have not been told the cluster's time yet. */
+  readonly #untimed = new Set<Session>();
   readonly #byCaller = new Map<string, readonly Session[]>();
   /** The full routing table as last sent, with its cached encoding. */
   #whole: { readonly table: TableMessage; readonly encoded: EncodedTable } | undefined;
@@ -85,6 +87,18 @@ export class ClientSessions {
 
   get count(): number {
     return this.#sessions.size;
+  }
+
+  /**
+   * Tells new clients the cluster's time, once this node knows it. A client without it cannot fix the end
+   * of a call, so a retry after a long sleep could outlast the call's record.
+   */
+  tellTime(): void {
+    const { calls } = this.#options;
+    if (this.#untimed.size === 0 || !calls.knowsTime) return;
+    const time = calls.endAfter(0);
+    for (const { channel } of this.#untimed) channel.send({ type: "time", time });
+    this.#untimed.clear();
   }
 
   get callsInFlight(): number {
@@ -234,10 +248,8 @@ export class ClientSessions {
     this.#file(session, (others) => [...others, session]);
     channel.send(namingUser(this.#options.welcome(hello), principal, channel));
     channel.become({ incoming: "from-client", outgoing: "to-client" });
-    // A node that has just started may not know the cluster's time yet, and the client may.
-    if (channel.protocol >= 8 && calls.knowsTime) {
-      channel.send({ type: "time", time: calls.endAfter(0) });
-    }
+    if (channel.protocol >= 8) this.#untimed.add(session);
+    this.tellTime();
     channel.sendTable(this.#wholeTable());
     return {
       calls: (messages) => {
@@ -341,6 +353,7 @@ export class ClientSessions {
 
   #end(session: Session): void {
     this.#sessions.delete(session.link);
+    this.#untimed.delete(session);
     this.#file(session, (all) => all.filter((other) => other !== session));
     session.inFlight.close();
     this.#tell(session, "closed");

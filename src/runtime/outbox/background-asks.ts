@@ -43,6 +43,8 @@ export class BackgroundAsks implements Background {
   /** The calls of the current period and of the one before, by `idOf`. */
   #called = new Map<string, Called>();
   #calledBefore = new Map<string, Called>();
+  /** The `below` of the latest notice that has been passed on to these keys. */
+  readonly #passedBelow = new WeakMap<Called, number>();
   #isArmed = false;
   #isLeaving = false;
   #changedCount = 0;
@@ -105,9 +107,13 @@ export class BackgroundAsks implements Background {
     const id = idOf(key, ended.caller);
     const called = this.#called.get(id) ?? this.#calledBefore.get(id);
     if (called === undefined) return;
+    // A key may be among its own targets, or those of its targets, so a notice is passed on only once.
+    const isNew = ended.below > (this.#passedBelow.get(called) ?? 0);
+    if (isNew) this.#passedBelow.set(called, ended.below);
     for (const [target, number] of called) {
-      if (number < ended.below) called.delete(target);
-      this.#notices.note(target, ended);
+      const isOver = number < ended.below;
+      if (isOver) called.delete(target);
+      if (isOver || isNew) this.#notices.note(target, ended);
     }
     if (called.size === 0 && !this.#called.delete(id)) this.#calledBefore.delete(id);
     if (this.#isLeaving) this.#notices.flush();

@@ -35,6 +35,11 @@ const job = define({
     later: (ctx, handler: "nested" | "poll" | "hang"): void =>
       void ctx.schedule(handler, { inMs: 0, id: "it" }),
     cancel: (ctx): void => void ctx.cancelTimer("it"),
+    post: (ctx, sleepMs: number): void => ctx.send(job, ctx.key).stamp(sleepMs),
+    async stamp(ctx, sleepMs: number): Promise<void> {
+      await ctx.get(lock, `at ${ctx.now()}`).add();
+      await ctx.sleep(sleepMs);
+    },
     async hang(ctx) {
       await ctx.get(lock, "a").add();
       if (ctx.state.count.value === 0) await ctx.sleep(5_000);
@@ -100,4 +105,13 @@ test("a timer that is cancelled between two runs is logged, if it has had an eff
     await time.sleep(10_000);
     assert.equal(warnings.filter((line) => line.includes("was cancelled")).length, +isCancelled);
   }
+});
+
+test("a key does not pass a notice on to itself again and again", async (t) => {
+  const { handle, done, time, leaderOf } = await open(t);
+  const { background } = leaderOf("job/j").parts;
+  const told = t.mock.method(background, "told");
+  for (const sleepMs of [0, 5_000]) await done(handle.post(sleepMs));
+  await time.sleep(300_000);
+  assert.ok(told.mock.callCount() < 10, `${told.mock.callCount()} notices`);
 });
