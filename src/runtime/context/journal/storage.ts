@@ -70,9 +70,12 @@ export class Storage {
     return records;
   }
 
-  /** Returns what ends the notes that are under the journal's own name, if any are. */
-  ending(now: number): Omit<EndOperation, "type"> | undefined {
-    if (this.#number === 0) return undefined;
+  get hasOwnName(): boolean {
+    return this.#number > 0;
+  }
+
+  /** Returns what ends the notes that are under the journal's own name. */
+  ending(now: number): Omit<EndOperation, "type"> {
     return { caller: this.#ownName(), below: this.#number + 1, until: Math.ceil(now) };
   }
 
