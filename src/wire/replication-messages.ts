@@ -162,6 +162,11 @@ export type PartitionMessage =
       readonly watermark: Watermark | undefined;
       /** Whether the follower should send `synced` once this position is on its disk. */
       readonly sync: boolean;
+      /**
+       * Whether the answer waits for disks anyway, so that the follower may send its receipt
+       * together with `synced`. It implies `sync`, and is dropped on links below protocol 15.
+       */
+      readonly defersAck: boolean;
     }
   /**
    * Announces how many log positions are committed. That number normally travels with the next

@@ -53,6 +53,12 @@ interface Merge {
   readonly position: number;
 }
 
+/**
+ * Which reports of a position somebody waits for: that followers hold it in memory (`ack`), that it
+ * is on their disks (`synced`), or each of these on its own.
+ */
+export type Awaited = "memory" | "disk" | "both";
+
 /** A follower gets a full image if it lacks more than this many slices, and an eighth of all keys. */
 const partialSlicesMax = 8;
 
@@ -149,6 +155,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** When to next send the commit position to followers that cannot infer it. */
   tellAt = Infinity;
   #told = 0;
+  /** Whether the followers may still hold back their acknowledgment of the last delta (rule 23). */
+  #areAcksDeferred = false;
   /**
    * Whether each follower forms a majority with the primary, and so needs no message to know what
    * is committed.
@@ -379,16 +387,13 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.sendSnapshot(link, acked < 0 ? before : { synced: this.term, position: acked }, now);
   }
 
-  /**
-   * Gives a commit the next position, and sends it to the followers (rule 4).
-   * @param sync whether its answer waits for disks
-   */
-  commit(commit: Commit, now: number, sync = false): void {
-    if (commit.parts !== undefined) return this.#transact(commit, commit.parts, now, sync);
+  /** Gives a commit the next position, and sends it to the followers (rule 4). */
+  commit(commit: Commit, now: number, awaited: Awaited = "memory"): void {
+    if (commit.parts !== undefined) return this.#transact(commit, commit.parts, now, awaited);
     if (this.isAlone && this.isCommitted) {
       this.tips.unite(commit.entity);
       this.#copy.appendCommitted(commit);
-      if (sync) this.#disk.ask(this.#copy.at);
+      if (awaited !== "memory") this.#disk.ask(this.#copy.at);
       this.#outlet.emit({ type: "committed", entities: [commit.entity] });
       return;
     }
@@ -396,23 +401,23 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const slot = this.#copy.loadOrCreate(commit.entity);
     this.tips.apply(commit, slot);
     this.#copy.append(commit, slot);
-    this.#stream({ commit, sync }, deltaBytesOf(commit), now);
+    this.#stream({ commit, awaited }, deltaBytesOf(commit), now);
   }
 
   /** Appends a transaction. All its commits share one position, which makes it atomic (rule 32). */
-  #transact(commit: Commit, parts: readonly Commit[], now: number, sync: boolean): void {
+  #transact(commit: Commit, parts: readonly Commit[], now: number, awaited: Awaited): void {
     const copy = this.#copy;
     if (!this.isAlone || !this.isCommitted) {
       for (const part of parts) this.tips.apply(part, copy.loadOrCreate(part.entity));
       copy.append(commit);
-      this.#stream({ commit, sync }, deltaBytesOf(commit), now);
+      this.#stream({ commit, awaited }, deltaBytesOf(commit), now);
       return;
     }
     for (const { entity } of parts) this.tips.unite(entity);
     const entities: EntityName[] = [];
     copy.append(commit);
     copy.advance(copy.position + 1, entities);
-    if (sync) this.#disk.ask(copy.at);
+    if (awaited !== "memory") this.#disk.ask(copy.at);
     this.#outlet.emit({ type: "committed", entities });
   }
 
@@ -448,7 +453,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const previous = [...owners.previous, replaced];
     this.#copy.appendOwners({ processes, position: position + 1, previous });
     this.alignLinks();
-    this.#stream({ owners: this.#copy.owners, sync: isKept }, 0, now);
+    this.#stream({ owners: this.#copy.owners, awaited: isKept ? "both" : "memory" }, 0, now);
     return this.#copy.owners;
   }
 
@@ -462,9 +467,11 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     if (waiter.acks === "durable" && !this.#isAsked) {
       // No disk report was requested for the current position, so append one that requests it.
       this.#copy.appendBarrier();
-      this.#stream({ sync: true }, 0, now);
+      this.#stream({ awaited: "both" }, 0, now);
     }
-    this.waiters.waitFor(this.#copy.position, waiter, this, outlet);
+    const isQueued = this.waiters.waitFor(this.#copy.position, waiter, this, outlet);
+    // Any message makes the followers send the acknowledgments that they have deferred.
+    if (isQueued && this.#areAcksDeferred && waiter.acks !== "durable") this.#tell();
   }
 
   /**
@@ -494,10 +501,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   #takeBarrier(now: number): void {
     if (this.#barrier >= this.#copy.committed || !this.waiters.holdsSome) return;
-    const sync = this.waiters.holdsDurable;
+    const awaited = this.waiters.holdsDurable ? "both" : "memory";
     this.#barrier = this.#copy.appendBarrier();
     this.waiters.place(this.#barrier);
-    this.#stream({ sync }, 0, now);
+    this.#stream({ awaited }, 0, now);
   }
 
   /**
@@ -526,7 +533,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** Appends a later dedupe watermark to the stream, and sends it to the followers. */
   moveWatermark(watermark: Watermark, now: number): void {
     this.#copy.appendWatermark(watermark);
-    this.#stream({ sync: false }, 0, now);
+    this.#stream({ awaited: "memory" }, 0, now);
   }
 
   isMerging(from: ProcessId): boolean {
@@ -591,7 +598,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    */
   tick(now: number): void {
     this.waiters.expire(now, this.#outlet, this);
-    if (now >= this.tellAt) this.#tell();
+    if (now >= this.tellAt) {
+      this.tellAt = Infinity;
+      if (this.committed > this.#told) this.#tell();
+    }
     if (now < this.resyncAt) return;
     this.resyncAt = Infinity;
     for (const link of this.#links) {
@@ -671,11 +681,12 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   #stream(
-    { commit, owners, sync: isAsked }: { commit?: Commit; owners?: Owners; sync: boolean },
+    { commit, owners, awaited }: { commit?: Commit; owners?: Owners; awaited: Awaited },
     bytes: number,
     now: number,
   ): void {
-    const sync = isAsked || this.#needsDisks;
+    const sync = awaited !== "memory" || this.#needsDisks;
+    this.#areAcksDeferred = awaited === "disk";
     const { position, committed, calls, history, keys } = this.#copy;
     const windowBytes =
       limits.windowBytes + history.tableBytesMax + limits.windowBytesPerKey * keys.size;
@@ -688,6 +699,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       owners,
       watermark: calls.watermark.position === position ? calls.watermark : undefined,
       sync,
+      defersAck: this.#areAcksDeferred,
     } as const;
     if (sync) this.#disk.ask(this.#copy.at);
     for (const link of this.#links) {
@@ -710,11 +722,17 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     if (this.resyncAt === Infinity && this.#links.length > 0) this.resyncAt = now + timing.resyncMs;
   }
 
+  /** Cancels that check once every follower holds the whole stream. */
+  unwatchAcks(): void {
+    for (const { acked } of this.#links) if (acked < this.#copy.position) return;
+    this.resyncAt = Infinity;
+  }
+
+  /** Sends the followers how much is committed. */
   #tell(): void {
-    this.tellAt = Infinity;
     const { committed } = this.#copy;
-    if (committed <= this.#told) return;
     this.#told = committed;
+    this.#areAcksDeferred = false;
     for (const { process } of this.#links) {
       this.#outlet.send(process, { type: "committed", term: this.term, committed });
     }

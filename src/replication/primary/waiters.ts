@@ -84,11 +84,13 @@ export class Waiters {
 
   /**
    * Confirms a pending answer at once if enough owners have already reached `position`; otherwise
-   * queues it.
+   * queues it. Returns whether it was queued.
    */
-  waitFor(position: number, waiter: Waiter, progress: Progress, outlet: Outlet): void {
+  waitFor(position: number, waiter: Waiter, progress: Progress, outlet: Outlet): boolean {
     const isFirst = this.#front.length === 0 && position < countFor(waiter, progress);
-    if (!isFirst || !confirmOne(waiter, position, progress, outlet)) this.add(position, waiter);
+    if (isFirst && confirmOne(waiter, position, progress, outlet)) return false;
+    this.add(position, waiter);
+    return true;
   }
 
   add(position: number, { acks, token, deadlineAt }: Waiter): void {

@@ -2,17 +2,15 @@
  * Anti-entropy: every primary periodically compares digests with its followers, and replaces copies
  * that differ. Replicas that hear from no primary ask who leads. A round over all partitions is
  * split into slices, because a digest costs a pass over the entities and must not block the event
- * loop.
+ * loop. Slices that find little to do run together. So a quiet node wakes about once in a round, and
+ * all its digests and watermarks share their frames and a disk sync.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { Random } from "../../model/random.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 
-/**
- * The duration of one anti-entropy round. It varies by up to a quarter, so that nodes started
- * together do not compare at the same time.
- */
+/** The duration of one anti-entropy round. */
 export const roundMs = 15_000;
 /** The duration of the quick anti-entropy round that follows a reconnection or a takeover. */
 const quickRoundMs = 1_500;
@@ -22,11 +20,13 @@ const slicesMin = 15;
  * partitions.
  */
 const slicesMax = 128;
+/** No further slice joins the others once they have taken this long. */
+const togetherMs = 5;
 /**
- * Slices that find little to do run together, so that an idle node wakes about once a second. No
- * further one starts after this time.
+ * Nor once their partitions hold this many bytes of call records. A watermark frees those only when
+ * it is committed, so that work does not show in the time of the slices.
  */
-const togetherMs = 3;
+const togetherRetryBytes = 1024 * 1024;
 
 export interface CopyRoundsOptions {
   readonly clock: Clock;
@@ -39,6 +39,8 @@ export interface CopyRoundsOptions {
    *   for recently missed messages
    */
   compare(partition: PartitionId, round: number | undefined): void;
+  /** The bytes that a partition keeps to answer retried calls. */
+  retryBytesOf(partition: PartitionId): number;
 }
 
 export class CopyRounds {
@@ -80,7 +82,8 @@ export class CopyRounds {
     const { timers, random } = this.#options;
     this.#timer?.cancel();
     const sliceMs = (this.#quickSlices > 0 ? quickRoundMs : roundMs) / this.#sliceCount;
-    this.#timer = timers.after(sliceCount * sliceMs * (0.75 + random() / 2), () => {
+    // The jitter keeps nodes that were started together from comparing at the same time.
+    this.#timer = timers.after((sliceCount - 0.25 + random() / 2) * sliceMs, () => {
       this.#arm(this.#compareSlices());
     });
   }
@@ -89,22 +92,27 @@ export class CopyRounds {
   #compareSlices(): number {
     const { clock } = this.#options;
     const endsAt = clock.now() + togetherMs;
-    const countMax = this.#quickSlices > 0 ? 1 : Math.floor(this.#sliceCount / slicesMin);
+    const countMax = this.#quickSlices > 0 ? 1 : this.#sliceCount;
     let count = 0;
-    do this.#compareSlice();
-    while (++count < countMax && clock.now() < endsAt);
+    let retryBytes = 0;
+    do retryBytes += this.#compareSlice();
+    while (++count < countMax && retryBytes < togetherRetryBytes && clock.now() < endsAt);
     return count;
   }
 
-  #compareSlice(): void {
+  /** Compares the next slice, and returns the bytes of its call records. */
+  #compareSlice(): number {
     const { partitionCount } = this.#options;
     const slice = this.#slice;
     this.#slice = (slice + 1) % this.#sliceCount;
     if (this.#slice === 0) this.#round += 1;
     const round = this.#quickSlices > 0 ? undefined : this.#round;
     if (this.#quickSlices > 0) this.#quickSlices -= 1;
+    let retryBytes = 0;
     for (let partition = slice; partition < partitionCount; partition += this.#sliceCount) {
+      retryBytes += this.#options.retryBytesOf(partition);
       this.#options.compare(partition, round);
     }
+    return retryBytes;
   }
 }

@@ -14,7 +14,7 @@ import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
 import type { Clock } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import { timing } from "../../replication/timing.ts";
-import type { StateCommit } from "../../state/commit.ts";
+import { StateCommit } from "../../state/commit.ts";
 import { Entity } from "../../state/entity.ts";
 import type { CallName } from "../../state/envelope/call-record.ts";
 import { callKey } from "../../state/forks/logged-commit.ts";
@@ -137,7 +137,9 @@ export class EntityStore implements Store {
     this.#partitions.intake.charge(deltaBytesOf(commit));
     const now = this.#clock.now();
     const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
-    this.#partitions.perform(address.partition, this.#replica(address).commit(commit, waiter, now));
+    const hasSends = this.#hasDisk && sendsCalls(commit);
+    const effects = this.#replica(address).commit(commit, waiter, now, hasSends);
+    this.#partitions.perform(address.partition, effects);
   }
 
   writesDisks({ partition }: EntityAddress): boolean {
@@ -225,6 +227,11 @@ export class EntityStore implements Store {
     if (replica !== undefined) return replica;
     throw new LatticeError("internal", `${name}: no replica of partition ${partition} here`);
   }
+}
+
+function sendsCalls(commit: Commit): boolean {
+  if (commit.parts !== undefined) return commit.parts.some(sendsCalls);
+  return commit instanceof StateCommit && commit.operations.some(({ type }) => type === "send");
 }
 
 function noRoom(address: EntityAddress, { serving }: Replica<Entity>): LatticeError {

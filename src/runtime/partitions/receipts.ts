@@ -8,9 +8,13 @@
  *
  * A receipt is only shorthand for `ack`s, so replicas and their rules are unaware of it. A batch of
  * pieces gets one too, which paces its sender (`piece-window.ts`).
+ *
+ * If all answers of a batch wait for disks anyway, its receipt is deferred, and shares a frame with
+ * the follower's `synced`.
  */
 import type { ProcessId } from "../../model/ids.ts";
-import type { ReplicationMessage } from "../../wire/replication-messages.ts";
+import type { Timer, Timers } from "../../platform/platform.ts";
+import type { Receipt, ReplicationMessage } from "../../wire/replication-messages.ts";
 
 type Entries = ReplicationMessage["entries"];
 
@@ -60,5 +64,48 @@ export class OpenBatches {
 
   drop(process: ProcessId): void {
     this.#open.delete(process);
+  }
+}
+
+/** A receipt waits at most this long, so that a slow disk does not hold up watchers. */
+export const deferredMsMax = 20;
+
+/** The receipts that this process owes. Those for one process always leave in order. */
+export class OwedReceipts {
+  readonly #timers: Pick<Timers, "after">;
+  readonly #send: (to: ProcessId, message: ReplicationMessage) => void;
+  readonly #deferred = new Map<ProcessId, { receipts: Receipt[]; timer: Timer }>();
+
+  constructor(
+    timers: Pick<Timers, "after">,
+    send: (to: ProcessId, message: ReplicationMessage) => void,
+  ) {
+    this.#timers = timers;
+    this.#send = send;
+  }
+
+  /** Sends a receipt now, after those that were deferred. */
+  send(to: ProcessId, receipt: Receipt): void {
+    this.release(to);
+    this.#send(to, { entries: [], receipt });
+  }
+
+  defer(to: ProcessId, receipt: Receipt): void {
+    if (this.#deferred.get(to)?.receipts.push(receipt) !== undefined) return;
+    const timer = this.#timers.after(deferredMsMax, () => this.release(to));
+    this.#deferred.set(to, { receipts: [receipt], timer });
+  }
+
+  /** Sends the receipts that were deferred for a process. */
+  release(to: ProcessId): void {
+    const receipts = this.#deferred.get(to)?.receipts;
+    if (receipts === undefined) return;
+    this.drop(to);
+    for (const receipt of receipts) this.#send(to, { entries: [], receipt });
+  }
+
+  drop(process: ProcessId): void {
+    this.#deferred.get(process)?.timer.cancel();
+    this.#deferred.delete(process);
   }
 }

@@ -191,18 +191,26 @@ const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
     commitIfAny.write(to, value.commit);
     ownersIfAny.write(to, value.owners);
     watermarkIfAny.write(to, value.watermark);
-    bool.write(to, value.sync);
+    to.bytes.u8(value.defersAck && to.agreed.protocol >= 15 ? 2 : Number(value.sync));
   },
-  read: (from) => ({
-    type: "delta",
-    term: term.read(from),
-    position: from.bytes.varint(),
-    committed: from.bytes.varint(),
-    commit: commitIfAny.read(from),
-    owners: ownersIfAny.read(from),
-    watermark: watermarkIfAny.read(from),
-    sync: bool.read(from),
-  }),
+  read(from) {
+    const read = {
+      type: "delta" as const,
+      term: term.read(from),
+      position: from.bytes.varint(),
+      committed: from.bytes.varint(),
+      commit: commitIfAny.read(from),
+      owners: ownersIfAny.read(from),
+      watermark: watermarkIfAny.read(from),
+      sync: false,
+      defersAck: false,
+    };
+    const reports = from.bytes.u8();
+    if (reports > 2) throw new MalformedBytes("has a delta that asks for an unknown report");
+    read.sync = reports > 0;
+    read.defersAck = reports === 2;
+    return read;
+  },
 };
 
 /** Builds the codec of a message in which a follower reports a position: `ack` or `synced`. */

@@ -201,7 +201,7 @@ test("a replica gets a summary with each readable key, and none with a malformed
     perform: unused,
     followed: unused,
     failed: unused,
-    send: unused,
+    receipts: { send: unused, defer: unused, release: () => undefined },
     stamped: unused,
     deliver: (_from, _partition, message) => {
       assert.ok(message.type === "snapshot");

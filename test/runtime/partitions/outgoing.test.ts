@@ -120,12 +120,13 @@ void test("every partition is compared once in a round, and at once after a hurr
     timers: time.timers,
     random: time.random,
     partitionCount: 64,
+    retryBytesOf: () => 0,
     compare: (partition, round) => compared.push({ partition, round }),
   });
   rounds.start();
-  await time.sleep(roundMs * 1.3);
+  await time.sleep(roundMs * 0.9);
   assert.equal(new Set(compared.map(({ partition }) => partition)).size, 64);
-  assert.ok(compared.length < 128);
+  assert.equal(compared.length, 64);
   assert.deepEqual([...new Set(compared.map(({ round }) => round))], [0, 1]);
   compared.length = 0;
   rounds.hurry();
@@ -153,4 +154,20 @@ void test("a snapshot that waits for the end of the turn holds no other partitio
   stage.room = "room";
   stage.outgoing.flush("b#1");
   assert.equal(stage.outgoing.isSending("b#1", 3), false);
+});
+
+void test("a round takes one step on a quiet node, and many where watermarks have much to free", async () => {
+  for (const [retryBytes, stepCount] of [
+    [0, 1],
+    [256 * 1024, 16],
+  ] as const) {
+    const time = new VirtualTime({ seed: 2 });
+    const times = new Set<number>();
+    const { clock, timers, random } = time;
+    const compare = () => times.add(time.now);
+    const retryBytesOf = () => retryBytes;
+    new CopyRounds({ clock, timers, random, partitionCount: 64, retryBytesOf, compare }).start();
+    await time.sleep(roundMs);
+    assert.equal(times.size, stepCount);
+  }
 });

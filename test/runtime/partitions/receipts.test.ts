@@ -1,17 +1,22 @@
 /** A batch of deltas is acknowledged by one receipt, which says no more than their `ack`s would. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import type { Replica } from "../../../src/replication/replica.ts";
 import { Incoming } from "../../../src/runtime/partitions/incoming.ts";
-import { OpenBatches } from "../../../src/runtime/partitions/receipts.ts";
+import {
+  deferredMsMax,
+  OpenBatches,
+  OwedReceipts,
+} from "../../../src/runtime/partitions/receipts.ts";
 import type { Entity } from "../../../src/state/entity.ts";
 import type { ReplicationMessage } from "../../../src/wire/replication-messages.ts";
 
 const term = { number: 1, process: "a#1" };
 
-function delta(partition: number): ReplicationMessage["entries"][number] {
+function delta(partition: number, defersAck = false): ReplicationMessage["entries"][number] {
   const commit = { entity: "cart/ann", writer: 1, sequence: 1, delta: new Uint8Array(0) };
-  const rest = { owners: undefined, watermark: undefined, sync: false };
+  const rest = { owners: undefined, watermark: undefined, sync: defersAck, defersAck };
   const position = 10 + partition;
   return { partition, message: { type: "delta", term, position, committed: 0, commit, ...rest } };
 }
@@ -19,7 +24,8 @@ function delta(partition: number): ReplicationMessage["entries"][number] {
 const handover = { partition: 0, message: { type: "handover", term } } as const;
 
 /** One process. Its replica of partition 1 is not steady, and that of 2 cannot apply commits. */
-function stage() {
+function stage(isWritable = true) {
+  const time = new VirtualTime({ seed: 1 });
   const log: string[] = [];
   const sent: ReplicationMessage[] = [];
   const batches = new OpenBatches();
@@ -37,13 +43,14 @@ function stage() {
     batches,
     deliver: (_from, partition, { type }) => log.push(`${type} ${partition}`),
     followed: (partition) => log.push(`followed ${partition}`),
-    send: (_to, message) => sent.push(message),
-    perform: () => assert.fail("there are no effects"),
+    receipts: new OwedReceipts(time.timers, (_to, message) => sent.push(message)),
+    disk: { isWritable },
+    perform: (_partition, effects) => assert.deepEqual(effects, []),
     failed: (_partition, error) => assert.ifError(error),
     confirmedPieces: (by) => log.push(`${by} confirms pieces`),
     stamped: () => undefined,
   });
-  return { log, sent, batches, incoming };
+  return { time, log, sent, batches, incoming };
 }
 
 test("a receipt acknowledges the deltas that were followed, and leaves the others to their replicas", () => {
@@ -88,4 +95,30 @@ test("a primary of the last release asks for no receipt, and gets an answer for 
   incoming.receive("a#1", { entries: [delta(0), delta(3)] }, 0);
   assert.deepEqual(log, ["delta 0", "delta 3"]);
   assert.deepEqual(sent, []);
+});
+
+test("a receipt waits while all answers wait for disks, and no longer than its limit", async () => {
+  const { incoming, sent, time } = stage();
+  const receipted = () => sent.splice(0).map(({ receipt }) => receipt!.batch);
+  const receive = (batch: number, ...entries: ReplicationMessage["entries"]) =>
+    incoming.receive("a#1", { entries, batch }, 0);
+  receive(1, delta(0, true));
+  receive(2, delta(3, true));
+  assert.deepEqual(receipted(), []);
+  receive(3, delta(0, true), delta(3));
+  assert.deepEqual(receipted(), [1, 2, 3]);
+  receive(4, delta(0, true));
+  incoming.receive("a#1", { entries: [handover] }, 0);
+  assert.deepEqual(receipted(), [4]);
+  receive(5, delta(0, true));
+  await time.sleep(deferredMsMax - 1);
+  assert.deepEqual(receipted(), []);
+  await time.sleep(2);
+  assert.deepEqual(receipted(), [5]);
+});
+
+test("a follower without a working disk defers no receipt", () => {
+  const { incoming, sent } = stage(false);
+  incoming.receive("a#1", { entries: [delta(0, true)], batch: 1 }, 0);
+  assert.equal(sent.length, 1);
 });

@@ -17,6 +17,7 @@ export function delta(bytes: number): PartitionMessage {
     owners: undefined,
     watermark: undefined,
     sync: false,
+    defersAck: false,
   };
 }
 
