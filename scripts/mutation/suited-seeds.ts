@@ -65,7 +65,7 @@ const needs: readonly Need[] = [
   [(s) => s.faults.includes("wedge"), /^owner-set/],
   [(s) => s.serveShare > 0.5, /^fork/],
   [(s) => s.weights.send > 0 && s.buggify.settledMin !== undefined, /^senders-/],
-  [(s) => s.weights.send > 0 && s.buggify.promptConfirmations === 0, /undelivered-sends$/],
+  [(s) => s.weights.send > 0 && s.buggify.housekeepingMs === undefined, /undelivered-sends$/],
   [(s) => s.nodeCount > s.replicas, /^removed-/],
   [(s) => s.latencyMs > 1, /^handover-|^stages-|^steps-|^senders-|^arrived-|^dirty-|^token-/],
   [

@@ -117,8 +117,8 @@ function mechanismTotals(
     add("reads of several owners", calls.newestReads.count);
     add("stages passed on", calls.pipes.passedOnCount);
     add("owners told to catch up", calls.newestReads.toldCount);
-    add("outbox deliveries", outbox.delivery.deliveredCount);
-    add("outbox redeliveries", outbox.delivery.redeliveredCount);
+    add("outbox deliveries", outbox.deliveredCount);
+    add("outbox redeliveries", outbox.redeliveredCount);
     add("timers fired", timers.firedCount);
     const { woundCount, branches } = node.parts.hooks.transactor as Coordinator;
     add("transactions wounded", woundCount);

@@ -168,7 +168,7 @@ export interface Scenario {
     | "retireAt"
     | "historyBytes"
     | "settledMin"
-    | "promptConfirmations"
+    | "housekeepingMs"
     | "watermarkLagMs"
     | "deliveryWindowMs"
   >;
@@ -397,7 +397,7 @@ function drawScenario(seed: number): Scenario {
       retireAt: drawRetireAt(seededRandom(seed, "retirement")),
       historyBytes: drawHistoryBytes(seededRandom(seed, "histories")),
       settledMin: drawSettledMin(seededRandom(seed, "settled sends")),
-      promptConfirmations: seededRandom(seed, "confirmations")() < 0.4 ? 0 : undefined,
+      housekeepingMs: seededRandom(seed, "confirmations")() < 0.4 ? undefined : 5,
       ...drawForgetting(seededRandom(seed, "watermarks")),
     },
     lostShare: random() < 0.85 ? 0 : random() * 0.1,

@@ -62,7 +62,7 @@ export class IdleWatch {
   #hasWork(): boolean {
     const { parts } = this.#node;
     return (
-      this.#use.visits.openCount + parts.clients.count + parts.outbox.delivery.depth > 0 ||
+      this.#use.visits.openCount + parts.clients.count + parts.outbox.depth > 0 ||
       parts.commits.isReplaying ||
       parts.hooks.workBefore("sleep") !== undefined
     );

@@ -614,8 +614,9 @@ export class LatticeNode {
   }
 
   #announceLeaving(): void {
-    const { peers, cluster, clients, hooks } = this.#parts;
+    const { peers, cluster, clients, hooks, housekeeping } = this.#parts;
     if (peers.selfLeaving) return;
+    housekeeping.close();
     peers.selfLeaving = true;
     cluster.announceLeaving();
     clients.announceLeaving();

@@ -33,7 +33,7 @@ import { answering } from "../runtime/operations.ts";
 import { NodeRequests } from "../runtime/calls/node-requests.ts";
 import { sendProbe, serveProbes } from "../runtime/calls/remote-probes.ts";
 import { BackgroundAsks } from "../runtime/outbox/background-asks.ts";
-import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
+import { OutboxDelivery } from "../runtime/outbox/outbox-delivery.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
 import { ClusterFormat } from "../runtime/cluster/cluster-format.ts";
@@ -66,6 +66,7 @@ import { RunningHandlers } from "../runtime/partitions/running-handlers.ts";
 import type { ConnectionCalls } from "../runtime/clients/connection-calls.ts";
 import { ClientSessions } from "../runtime/clients/client-sessions.ts";
 import type { DiskEvents } from "../runtime/disk/node-disk.ts";
+import { Housekeeping } from "../runtime/scheduler/housekeeping.ts";
 import { Pacer } from "../runtime/scheduler/pacer.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";
 import { underReplicated } from "./under-replicated.ts";
@@ -118,7 +119,7 @@ export class NodeParts {
   readonly calls: CallServer;
   readonly caller: NodeCaller;
   readonly commits: CommitNotifier;
-  readonly outbox: OutboxDriver;
+  readonly outbox: OutboxDelivery;
   readonly memory: MemoryWatch;
   readonly clients: ClientSessions;
   /** The calls in flight from other nodes, by the node that sent them. */
@@ -140,6 +141,7 @@ export class NodeParts {
    */
   readonly ledTerms = new Map<PartitionId, number>();
   readonly scheduler: Scheduler;
+  readonly housekeeping: Housekeeping;
   readonly pacer: Pacer;
   readonly walkPacer: Pacer;
   readonly events: Announcer;
@@ -168,6 +170,8 @@ export class NodeParts {
     this.registry = new Registry(settings.functions, settings.auth === undefined);
     this.addresses = new Addresses(settings.partitionCount);
     this.scheduler = new Scheduler(platform.timers, this.clusterNow);
+    const { housekeepingMs } = settings.buggify ?? {};
+    this.housekeeping = new Housekeeping(this.scheduler, this.clusterNow, housekeepingMs);
     this.pacer = new Pacer(platform.clock, platform.timers);
     this.walkPacer = new Pacer(platform.clock, platform.timers, { givesWholeSlices: true });
     this.events = this.#makeEvents();
@@ -656,10 +660,10 @@ export class NodeParts {
     });
   }
 
-  #makeOutbox(): OutboxDriver {
+  #makeOutbox(): OutboxDelivery {
     const { platform, defects } = this.foundation;
     const { registry, turns, caller, addresses, partitions, events, clusterNow } = this;
-    return new OutboxDriver({
+    return new OutboxDelivery({
       self: this.foundation.identity.id,
       routes: this.routes,
       links: this.links,
@@ -676,6 +680,7 @@ export class NodeParts {
       timers: this.scheduler,
       moves: this.running,
       background: this.background,
+      housekeeping: this.housekeeping,
       countServed: (count) => (this.calls.servedCount += count),
       buggify: this.settings.buggify,
     });

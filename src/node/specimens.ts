@@ -38,7 +38,7 @@ import { BatchRun } from "../runtime/outbox/batch-run.ts";
 import { Answered, Confirmations } from "../runtime/outbox/confirmations.ts";
 import { Delivery as SendDelivery } from "../runtime/outbox/delivery.ts";
 import { Lane } from "../runtime/outbox/lane.ts";
-import { Sender } from "../runtime/outbox/outbox-delivery.ts";
+import { LedSender } from "../runtime/outbox/outbox-delivery.ts";
 import { SendQueue } from "../runtime/partitions/send-queue.ts";
 import { Link } from "../runtime/scheduler/linked-list.ts";
 import { Entry, KeyWork } from "../runtime/scheduler/work-queue.ts";
@@ -116,7 +116,7 @@ const transient = [
   Answered,
   Confirmations,
   Lane,
-  Sender,
+  LedSender,
   SendQueue,
   Link,
   Entry,

@@ -80,8 +80,8 @@ export interface Buggify {
    * notified as soon as this many of its senders have finished calls.
    */
   readonly settledMin?: number | undefined;
-  /** How many commits that remove delivered calls a node makes at once, before further ones wait. */
-  readonly promptConfirmations?: number | undefined;
+  /** How often a node makes the commits that nobody waits for. */
+  readonly housekeepingMs?: number | undefined;
   /** The most event deliveries in an outbox for one key. Its function may have 16 times as many. */
   readonly eventWindow?: number | undefined;
   /**

@@ -23,10 +23,12 @@ import type { NodeDisk } from "./disk/node-disk.ts";
 import type { CodeSwitch } from "./registry/next-code.ts";
 import type { HookLists, Hooks } from "./hooks.ts";
 import type { BackgroundAsks } from "./outbox/background-asks.ts";
+import type { OutboxDelivery } from "./outbox/outbox-delivery.ts";
 import type { Operations } from "./operations.ts";
 import type { DormantKeys } from "./partitions/dormant-keys.ts";
 import type { MemoryWatch } from "./partitions/memory-watch.ts";
 import type { Partitions } from "./partitions/partitions.ts";
+import type { Housekeeping } from "./scheduler/housekeeping.ts";
 import type { Pacer } from "./scheduler/pacer.ts";
 import type { Scheduler } from "./scheduler/scheduler.ts";
 import type { TurnServices } from "./turns/turn-services.ts";
@@ -75,6 +77,8 @@ export interface Runtime extends TurnServices {
   readonly expiryNow: () => number;
   /** Schedules delayed work. Its jobs are canceled when the node stops. */
   readonly scheduler: Scheduler;
+  /** Collects the commits that nobody waits for. */
+  readonly housekeeping: Housekeeping;
   /** Paces searches and the steps of tasks. */
   readonly pacer: Pacer;
   /** Paces walks over keys. They have a slice of their own, so that busy tasks cannot starve them. */
@@ -107,8 +111,8 @@ export interface Runtime extends TurnServices {
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain">;
   readonly background: Pick<BackgroundAsks, "hasRecords" | "changed" | "end">;
-  /** The estimated memory of the sends that this node has yet to deliver. */
-  readonly pendingSendBytes: () => number;
+  /** The sends that this node has yet to deliver. */
+  readonly outbox: Pick<OutboxDelivery, "heapBytes" | "unanswered">;
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level" | "keptShare">;
   /** Keeps the current images of cold keys readable until the returned function is called. */
   readonly pinLog: () => (() => void) | undefined;

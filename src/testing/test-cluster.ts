@@ -586,6 +586,8 @@ async function untilRest(cluster: SimulatedCluster, limitMs: number): Promise<vo
   const untilAt = time.now + limitMs;
   let why = whyNotAtRest(cluster);
   while (why !== undefined && time.now < untilAt) {
+    // Waiting for the end of the period would move the clock, and so fire the test's timers.
+    for (const { parts } of cluster.running()) parts.housekeeping.flush();
     await time.sleep(restPollMs);
     why = whyNotAtRest(cluster);
   }

@@ -267,7 +267,7 @@ test("a backup to standard output is restored with its sends, once, also if that
   for (const written of [1, 0]) {
     const counts = (await resultOf(to, "restore", "piped", "--resume")) as Counts;
     assert.deepEqual([counts.written, counts.same, counts.later], [written, 2 - written, 0]);
-    await until("all are delivered", patienceMs, () => to.parts.outbox.delivery.depth === 0);
+    await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
     assert.deepEqual([await sent(), await passed()], [2, 3]);
   }
 });
@@ -289,7 +289,7 @@ test("bad lines in a backup are reported once, and keep out no other key", async
     const { how, stdout } = await run(to, "restore", "flawed", "--json", ...flags);
     const { written, same, failed } = JSON.parse(stdout) as Counts & { failed: number };
     assert.deepEqual([how, written + same, failed], [1, 2, 3], stdout);
-    await until("all are delivered", patienceMs, () => to.parts.outbox.delivery.depth === 0);
+    await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
     assert.deepEqual([await sent(), await passed()], [2, 3]);
   }
 });

@@ -38,7 +38,7 @@ export function bareRuntime(
       budget: { total: () => 0, lendTo: () => undefined },
     },
     background: { end: () => undefined },
-    pendingSendBytes: () => 0,
+    outbox: { heapBytes: 0 },
     memory: { fullOwner: () => undefined, level: "ample" },
     use: (feature: Feature) => features.get(feature),
     ...more,

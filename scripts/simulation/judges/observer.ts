@@ -179,7 +179,7 @@ export class Observer {
     const within =
       turns.inFlightCount <= limits.callsPerNodeMax &&
       attempts.count <= limits.callsPerNodeMax &&
-      outbox.delivery.depth <= limits.callsPerNodeMax;
+      outbox.depth <= limits.callsPerNodeMax;
     this.#violations.check("B1", within, () => `${node.identity.id} has ${busy}`);
   }
 

@@ -5,6 +5,7 @@
 import { quote } from "../../definition/checks/known-names.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { sendIdOf } from "../../runtime/outbox/outbox-caller.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
@@ -36,14 +37,16 @@ export function discard(draft: Draft, turn: Turn, id: unknown): void {
 }
 
 /** Creates `discardPendingOperation`. It leaves events and the runtime's own calls alone. */
-export function discardPending({ registry, values }: TurnServices): TurnOperation {
+export function discardPending({ registry, values, outbox }: Runtime): TurnOperation {
   return draftOperation(registry, (draft, { request }) => {
     const target = values.decode(request.input);
-    const sends = [...draft.outbox.pending].filter(
-      ({ functionName, key, operation }) =>
-        !isInternalName(operation) &&
-        (target === functionName || target === entityName(functionName, key)),
-    );
+    const sends = outbox
+      .unanswered(request.address.partition, draft.entity)
+      .filter(
+        ({ functionName, key, operation }) =>
+          !isInternalName(operation) &&
+          (target === functionName || target === entityName(functionName, key)),
+      );
     draft.confirmSent(sends);
     return sends.length;
   });

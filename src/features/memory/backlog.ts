@@ -24,13 +24,13 @@ export class Backlog {
 
   /** Whether calls that send or emit must be refused. */
   get isTooLarge(): boolean {
-    const { platform, partitions, memory, pendingSendBytes } = this.#runtime;
+    const { platform, partitions, memory, outbox } = this.#runtime;
     const now = platform.clock.now();
     if (now < this.#measuredAt + measureMs) return this.#isTooLarge;
     this.#measuredAt = now;
     // The estimate is costly and can be four times too high, so the memory gauge is asked first.
     if (platform.memory.share() < tightShare) return (this.#isTooLarge = false);
-    const bytes = Math.max(partitions.budget.total("awakeBytes"), pendingSendBytes());
+    const bytes = Math.max(partitions.budget.total("awakeBytes"), outbox.heapBytes);
     return (this.#isTooLarge = bytes / platform.heapBytesMax > shareMax[memory.level]);
   }
 }

@@ -3,15 +3,18 @@ import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { Chore } from "../../runtime/scheduler/housekeeping.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Draft } from "../../state/draft.ts";
 import { decisionsOf } from "../../state/envelope/ledger.ts";
 import type { Intents } from "./intents.ts";
-import { askKey, confirmedStep, safeAcks } from "./led-keys.ts";
+import { askKey, betweenTurns, confirmedStep, safeAcks } from "./led-keys.ts";
 import { applyOperation } from "./messages.ts";
 
 /** How many keys of one decision are told at once. */
 const parallelMax = 1_024;
+/** With more decisions than this, a node removes them without waiting for its housekeeping. */
+const lingeringMax = 64;
 
 export class Delivery {
   readonly root: EntityAddress;
@@ -31,7 +34,7 @@ export class Delivery {
   }
 }
 
-export class Decisions {
+export class Decisions implements Chore {
   readonly #runtime: Runtime;
   readonly #intents: Intents;
   readonly #sweepSoon: () => void;
@@ -53,6 +56,11 @@ export class Decisions {
       .values()
       .filter(({ begunAt, untold }) => begunAt < time && untold.size > 0)
       .map(({ root, untold: [first] }) => `${root.name} has committed, and waits for ${first!}`);
+  }
+
+  /** Whether a key has yet to confirm a decision. */
+  get hasUntold(): boolean {
+    return this.#deliveries.values().some(({ untold }) => untold.size > 0);
   }
 
   /** Whether a decision is being delivered, or has been. */
@@ -104,17 +112,29 @@ export class Decisions {
     }
   }
 
-  /** Removes the delivered decisions, with one commit for each root. */
+  /** Repeats the deliveries that have failed, and has the others removed. */
   sweep(): void {
+    const { partitions, housekeeping } = this.#runtime;
+    for (const { root, attempt, sending } of this.#deliveries.values()) {
+      if (!partitions.isPrimary(root.partition)) this.#deliveries.delete(attempt);
+      else if (sending === undefined) this.deliver(root, attempt, []).catch(() => undefined);
+    }
+    if (this.count === 0) return;
+    if (this.count > lingeringMax || !housekeeping.putOff(this)) this.#removeDelivered();
+  }
+
+  doChore(): void {
+    betweenTurns(this.#runtime, () => this.#removeDelivered());
+  }
+
+  /** Removes the delivered decisions, with one commit for each root. */
+  #removeDelivered(): void {
     const byRoot = new Map<EntityName, Delivery[]>();
     for (const delivery of this.#deliveries.values()) {
-      const { root, attempt, untold, isBeingRemoved } = delivery;
-      if (!this.#runtime.partitions.isPrimary(root.partition)) this.#deliveries.delete(attempt);
-      else if (untold.size === 0 && !isBeingRemoved) {
-        delivery.isBeingRemoved = true;
-        if (byRoot.get(root.name)?.push(delivery) === undefined) byRoot.set(root.name, [delivery]);
-      } else if (delivery.sending === undefined)
-        this.deliver(root, attempt, []).catch(() => undefined);
+      const { root, untold, isBeingRemoved } = delivery;
+      if (untold.size > 0 || isBeingRemoved) continue;
+      delivery.isBeingRemoved = true;
+      if (byRoot.get(root.name)?.push(delivery) === undefined) byRoot.set(root.name, [delivery]);
     }
     for (const delivered of byRoot.values()) this.#remove(delivered);
   }
@@ -126,8 +146,9 @@ export class Decisions {
       if (draft.entity.ledgerIfAny === undefined) return;
       for (const { attempt } of delivered) draft.writeLedger(attempt, undefined);
     };
-    this.#runtime.turns.runInternal(delivered[0]!.root, change, () => {
+    this.#runtime.turns.runInternal(delivered[0]!.root, change, ({ type }) => {
       for (const { attempt } of delivered) this.#deliveries.delete(attempt);
+      if (type !== "ok") this.#sweepSoon();
     });
   }
 }

@@ -1,5 +1,4 @@
 /** Looks after what transactions have left open on this node, for as long as there is any. */
-import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
@@ -61,7 +60,8 @@ export class Sweeper {
 
   readonly #sweep = (): void => {
     this.#isDue = false;
-    if (!this.isIdle) this.#sweepSoon();
+    // Decisions that only wait for their removal need no further sweep.
+    if (this.branches.count + this.intents.count > 0 || this.decisions.hasUntold) this.#sweepSoon();
     for (const name of this.#keys.values()) this.#resume(name);
     this.branches.sweep();
     this.intents.sweep();
@@ -74,14 +74,15 @@ export class Sweeper {
     const address = addresses.ofName(name);
     try {
       const open = openLed(this.#runtime, address);
-      this.committed(open.entity);
+      if (open.entity.ledgerIfAny === undefined) this.#keys.delete(name);
       this.intents.find(address, open);
       const attempts = [...decisionsOf(open.entity).keys()];
       if (!attempts.every((attempt) => this.decisions.isSent(attempt)))
-        this.decisions.deliverAll(address).catch(noop);
+        this.decisions.deliverAll(address).catch(this.#sweepSoon);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       if (partitions.replica(address.partition)?.role !== "primary") this.#keys.delete(name);
+      else this.#sweepSoon();
     }
   }
 }

@@ -24,7 +24,8 @@ const listedMax = 100;
  */
 export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
   const { partitions, registry, foundation } = parts;
-  const replica = partitions.replica(partitions.partitionOf(name));
+  const partition = partitions.partitionOf(name);
+  const replica = partitions.replica(partition);
   if (replica?.serving !== "primary") {
     throw new LatticeError("unavailable", `${foundation.identity.id} does not lead ${name}`);
   }
@@ -34,6 +35,7 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
   const hasExpired = entity.hasExpired(parts.expiryNow());
   const timers = hasExpired ? [] : entity.timers;
   const withInput = showsState(registry, name);
+  const sends = parts.outbox.unanswered(partition, entity);
   const refused: RefusedSendView[] = [];
   for (const send of eachFailed(outbox)) {
     if (refused.push(refusedSendOf(name, send, withInput)) === failedSendsMax) break;
@@ -51,8 +53,8 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
     })),
     ...waitingEventsOf(entity),
     ...(entity.isReserved && { isUnfinished: true }),
-    sendCount: outbox.entries.length,
-    sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
+    sendCount: sends.length,
+    sends: sends.slice(0, listedMax).map((send) => sendOf(send, withInput)),
     refusedCount: outbox.failures.shown.length + outbox.parked.sends.count,
     refused,
     tasks: tasksOf(entity, parts.expiryNow()).map((task) => ({

@@ -1,39 +1,26 @@
 /**
  * Removes answered calls from their sender's outbox. A sender has one such commit under way at a
- * time, which covers all answers so far and is retried until it is known to have succeeded. While a
- * busy node holds that commit back, the sender's next handler that sends removes them for free.
+ * time, which covers all answers so far and is retried until it is known to have succeeded. Most wait
+ * for the node's housekeeping. Meanwhile, the sender's next handler that sends removes them for free.
  */
+import { majority } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { LatticeError } from "../../model/error.ts";
-import type { EntityName, PartitionId, WriterId } from "../../model/ids.ts";
-import type { Platform } from "../../platform/platform.ts";
+import type { EntityName } from "../../model/ids.ts";
+import type { Random } from "../../model/random.ts";
+import type { Timers } from "../../platform/platform.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { OutboxEntry, SendLoad } from "../../state/envelope/outbox.ts";
-import type { SendSet } from "../../state/envelope/send-set.ts";
-import type { ConfirmationPace } from "./confirmation-pace.ts";
+import type { Addresses } from "../calls/addresses.ts";
+import { isInternalName } from "../registry/internal-name.ts";
+import type { Chore, Housekeeping } from "../scheduler/housekeeping.ts";
+import type { TurnOutcome } from "../turns/ports.ts";
+import type { Turns } from "../turns/turns.ts";
+import type { Courier, CourierOptions } from "./courier.ts";
+import { recordFailures } from "./record-failures.ts";
 import { retryDelayMs } from "./redelivery.ts";
-
-/** An entity with an outbox. */
-export interface SendingEntity {
-  readonly name: EntityName;
-  readonly partition: PartitionId;
-  /** The caller id of the entity's calls that `writer` has numbered. */
-  callerOf(writer: WriterId): string;
-}
-
-export interface ConfirmingSender extends SendingEntity {
-  /** The calls in the entity's committed outbox. */
-  readonly pending: SendSet;
-  /** The estimated encoded size of those calls. */
-  readonly bytes: number;
-  /** Whether this node has stopped delivering for the entity. */
-  isDropped: boolean;
-}
-
-export interface RefusedSend {
-  readonly entry: OutboxEntry;
-  readonly error: LatticeError;
-}
+import type { Sender } from "./sender.ts";
+import type { SettledSends } from "./settled-sends.ts";
 
 /** A call that has taken effect, or that its target has refused for good. */
 export class Answered {
@@ -48,28 +35,20 @@ export class Answered {
   }
 }
 
-export interface ConfirmationPort {
-  /** Whether a call that took effect can stay in its outbox for a moment without harm. */
-  mayLinger(entry: OutboxEntry): boolean;
-  /**
-   * Commits the removal of calls from the sender's outbox, and keeps the refused ones for inspection.
-   * `done` learns whether a majority holds the commit, or gets `undefined` if it may have failed.
-   */
-  confirm(
-    sender: SendingEntity,
-    over: readonly Answered[],
-    done: (isHeld: boolean | undefined) => void,
-  ): void;
-  /** Reports a call that cannot arrive again: its last attempt is over, and a majority holds its removal. */
-  settled(sender: SendingEntity, call: Answered): void;
-}
-
-export interface ConfirmationOptions {
-  readonly platform: Pick<Platform, "timers" | "random">;
-  readonly port: ConfirmationPort;
-  readonly pace: ConfirmationPace;
+export interface ConfirmationServices extends Pick<
+  CourierOptions,
+  "registry" | "moves" | "partitions"
+> {
+  /** Timers that are cancelled when the node stops. */
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly turns: Turns;
+  readonly addresses: Addresses;
+  readonly housekeeping: Housekeeping;
+  readonly courier: Courier;
+  readonly settled: SettledSends;
   /** Called when a sender has nothing left to deliver or to confirm. */
-  readonly onEmpty: (sender: ConfirmingSender) => void;
+  readonly onEmpty: (sender: Sender) => void;
 }
 
 /** The retry delay after a failed attempt to remove delivered calls from an outbox. */
@@ -77,30 +56,35 @@ const unconfirmed = { retryAfterMs: 50 };
 /** An outbox that holds more than this may soon need its room, so its removals never wait. */
 export const lingeringMax: SendLoad = { count: 64, bytes: 64 * 1_024 };
 
-export class Confirmations {
-  readonly #sender: ConfirmingSender;
-  readonly #options: ConfirmationOptions;
+export class Confirmations implements Chore {
+  readonly #sender: Sender;
+  readonly #services: ConfirmationServices;
   /** The answered calls that the next commit removes. */
   #over: Answered[] = [];
   /** How many of the first of those a handler's commit is about to remove. */
   #carriedCount = 0;
-  /** Whether a handler's commit has removed a call since the pace's period began. */
+  /** Whether a handler's commit has removed a call in this period of the housekeeping. */
   #hasMoved = false;
   #isIdle = true;
   /** Whether the next commit removes a call that must not linger. */
   #isUrgent = false;
-  /** Whether the node's pace holds the next commit back. */
+  /** Whether the next commit waits for the housekeeping. */
   #isWaiting = false;
   #failedAttempts = 0;
 
-  constructor(sender: ConfirmingSender, options: ConfirmationOptions) {
+  constructor(sender: Sender, services: ConfirmationServices) {
     this.#sender = sender;
-    this.#options = options;
+    this.#services = services;
   }
 
   /** Whether no commit is scheduled or under way. */
   get isIdle(): boolean {
     return this.#isIdle;
+  }
+
+  /** The answered calls that are still in the outbox, unless a commit is removing them. */
+  get lingering(): readonly OutboxEntry[] {
+    return this.#over.map(({ entry }) => entry).filter((entry) => this.#sender.pending.has(entry));
   }
 
   /** Schedules the removal of a call. */
@@ -127,64 +111,104 @@ export class Confirmations {
     while (this.#carriedCount > 0 && !sender.pending.has(this.#over[0]!.entry)) {
       this.#carriedCount -= 1;
       this.#hasMoved = true;
-      this.#options.port.settled(sender, this.#over.shift()!);
+      this.#settle(this.#over.shift()!);
     }
   }
 
-  /** Makes the commit that was held back, unless handlers keep doing its work. Returns whether it still waits. */
-  periodEnded(): boolean {
-    if (!this.#hasMoved) this.#stopWaiting();
+  /** Makes the commit that was put off, unless handlers keep doing its work. */
+  doChore(): void {
+    const hasMoved = this.#hasMoved;
     this.#hasMoved = false;
-    return this.#isWaiting;
+    if (!this.#isWaiting || (hasMoved && this.#services.housekeeping.putOff(this))) return;
+    this.#isWaiting = false;
+    this.#commit();
   }
 
   #stopWaiting(): void {
     if (!this.#isWaiting) return;
     this.#isWaiting = false;
-    this.#options.platform.timers.defer(() => this.#commit());
+    this.#services.timers.defer(() => this.#commit());
   }
 
-  #mayLinger(entry: OutboxEntry): boolean {
+  /**
+   * A call to a target without state may not linger, because a failover would run it again. Nor may an
+   * event or a redelivered call: only so many of them fit into the outbox, and the next is waiting for room.
+   */
+  #mayLinger({ functionName, operation, wasParked }: OutboxEntry): boolean {
     const { pending, bytes } = this.#sender;
-    const hasRoom = pending.count <= lingeringMax.count && bytes <= lingeringMax.bytes;
-    return hasRoom && this.#options.port.mayLinger(entry);
+    const { registry } = this.#services;
+    if (pending.count > lingeringMax.count || bytes > lingeringMax.bytes) return false;
+    if (wasParked === true || isInternalName(operation)) return false;
+    return registry.has(functionName) && !registry.isStateless(functionName);
   }
 
   #schedule(): void {
-    const { timers, random } = this.#options.platform;
+    const { timers, random, housekeeping } = this.#services;
     const commit = (): void => this.#commit();
     this.#isIdle = false;
     if (this.#failedAttempts > 0)
       timers.after(retryDelayMs(this.#failedAttempts, unconfirmed, random), commit);
-    else if (!this.#isUrgent && this.#options.pace.holdsBack(this)) this.#isWaiting = true;
+    else if (!this.#isUrgent && housekeeping.putOff(this)) this.#isWaiting = true;
     else timers.defer(commit);
   }
 
+  /** Commits the removal of the answered calls, and keeps the refused ones for inspection. */
   #commit(): void {
-    const sender = this.#sender;
-    if (sender.isDropped) return;
+    if (this.#sender.isDropped) return;
     assert(!this.#isIdle && !this.#isWaiting, "a sender has one removal under way at a time");
-    const { port } = this.#options;
+    const { turns, addresses } = this.#services;
     const over = this.#over;
     this.#over = [];
     this.#carriedCount = 0;
     this.#isUrgent = false;
     if (over.length === 0) return this.#goOn();
-    port.confirm(sender, over, (isHeld) => {
-      // If this node leads the sender again, its calls may already be in flight once more.
-      if (sender.isDropped) return;
-      if (isHeld === undefined) {
-        this.#failedAttempts += 1;
-        this.#over = [...over.filter(({ entry }) => sender.pending.has(entry)), ...this.#over];
-      } else this.#failedAttempts = 0;
-      if (isHeld === true) for (const call of over) port.settled(sender, call);
-      this.#goOn();
-    });
+    turns.runInternal(
+      addresses.ofName(this.#sender.name),
+      (draft) => {
+        recordFailures(draft, over.filter(isRefused));
+        draft.confirmSent(over.filter((call) => !isRefused(call)).map(({ entry }) => entry));
+      },
+      (outcome) => this.#committed(over, outcome),
+    );
+  }
+
+  #committed(over: readonly Answered[], outcome: TurnOutcome): void {
+    const { partition, pending, isDropped } = this.#sender;
+    const { moves, partitions } = this.#services;
+    for (const { entry } of over) moves.ended(partition, entry);
+    // If this node leads the sender again, its calls may already be in flight once more.
+    if (isDropped) return;
+    if (outcome.type === "ok") {
+      this.#failedAttempts = 0;
+      const ownerCount = partitions.replica(partition)?.owners?.processes.length;
+      if (outcome.copies >= majority(ownerCount ?? Infinity))
+        for (const call of over) this.#settle(call);
+    } else {
+      this.#failedAttempts += 1;
+      this.#over = [...over.filter(({ entry }) => pending.has(entry)), ...this.#over];
+    }
+    this.#goOn();
+  }
+
+  /** Reports a call that cannot arrive again: its last attempt is over, and a majority holds its removal. */
+  #settle({ entry, target }: Answered): void {
+    const sender = this.#sender;
+    const { partitions, moves, courier, settled } = this.#services;
+    // A deploy may have given state to a target that had none when the call left.
+    moves.ended(sender.partition, entry);
+    const replica = partitions.replica(sender.partition);
+    if (replica?.serving !== "primary") return;
+    const until = courier.endOf(entry, replica.deliveryDeadline);
+    settled.note(target, { caller: sender.callerOf(entry.writer), below: entry.number + 1, until });
   }
 
   #goOn(): void {
     this.#isIdle = true;
     if (this.#over.length > 0) this.#schedule();
-    else if (this.#sender.pending.count === 0) this.#options.onEmpty(this.#sender);
+    else if (this.#sender.pending.count === 0) this.#services.onEmpty(this.#sender);
   }
+}
+
+function isRefused(call: Answered): call is Answered & { readonly error: LatticeError } {
+  return call.error !== undefined;
 }

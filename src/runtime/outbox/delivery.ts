@@ -25,6 +25,7 @@ import {
   type BatchAnswer,
 } from "./batch-messages.ts";
 import { BatchRun, type Batch, type BatchServices } from "./batch-run.ts";
+import type { Lane } from "./lane.ts";
 
 /** How an attempt has ended. With `retryInMs`, it was not made, which says nothing about its target. */
 export type DeliveryEnd = BatchAnswer | { readonly retryInMs: number };
@@ -33,13 +34,6 @@ export interface RemoteServices {
   readonly routes: Pick<Routes, "tableId">;
   readonly attempts: Pick<Attempts, "send" | "cancel">;
   readonly wheel: DeadlineWheel;
-}
-
-/** The lane's part of a delivery. */
-interface DeliveringLane {
-  readonly target: EntityAddress;
-  readonly attempt: number;
-  readonly isInDoubt: boolean;
 }
 
 export class Delivery implements Batch, TurnRequest, Attempt, WheelEntry {
@@ -72,7 +66,7 @@ export class Delivery implements Batch, TurnRequest, Attempt, WheelEntry {
   #remote: RemoteServices | undefined = undefined;
   #remoteId = 0;
 
-  constructor(lane: DeliveringLane, calls: readonly OutboxEntry[], end: Delivery["end"]) {
+  constructor(lane: Lane, calls: readonly OutboxEntry[], end: Delivery["end"]) {
     this.address = lane.target;
     this.calls = calls;
     this.attempt = lane.attempt;

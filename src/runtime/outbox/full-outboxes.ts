@@ -3,7 +3,7 @@ import { entityName, type EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { carriesEvent } from "../../state/envelope/feed.ts";
 import { outboxRoom, sendBytes } from "../../state/envelope/outbox.ts";
-import type { ConfirmingSender } from "./confirmations.ts";
+import type { Sender } from "./sender.ts";
 
 declare module "../hooks.ts" {
   interface FeatureReports {
@@ -24,7 +24,7 @@ const fullShare = 0.75;
 const listedMax = 10;
 
 /** @param now the cluster time in milliseconds */
-export function fullOutboxes(senders: Iterable<ConfirmingSender>, now: number): FullOutbox[] {
+export function fullOutboxes(senders: Iterable<Sender>, now: number): FullOutbox[] {
   const found: FullOutbox[] = [];
   for (const sender of senders) {
     const target = fillerOf(sender, now);
@@ -34,7 +34,7 @@ export function fullOutboxes(senders: Iterable<ConfirmingSender>, now: number): 
   return found;
 }
 
-function fillerOf({ pending }: ConfirmingSender, now: number): EntityName | undefined {
+function fillerOf({ pending }: Sender, now: number): EntityName | undefined {
   const old = [...pending].filter(
     (send) => !carriesEvent(send) && now - hybridTimeToMs(send.hybridTime) >= waitedMsMin,
   );

@@ -2,14 +2,14 @@
 import { assert } from "../../model/assert.ts";
 import { sendBytes, type OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
-import type { ConfirmingSender } from "./confirmations.ts";
+import type { Sender } from "./sender.ts";
 
 const batchCallsMax = 1_024;
 /** The size limit of a batch. A larger call travels alone. */
 const batchBytesMax = 512 * 1_024;
 
-export class Lane<Sender extends ConfirmingSender> {
-  readonly sender: Sender;
+export class Lane<S extends Sender = Sender> {
+  readonly sender: S;
   readonly target: EntityAddress;
   /** The number of attempts made to deliver the first call. */
   attempt = 0;
@@ -18,7 +18,7 @@ export class Lane<Sender extends ConfirmingSender> {
   #inDoubtCount = 0;
   #callsMax = batchCallsMax;
 
-  constructor(sender: Sender, target: EntityAddress) {
+  constructor(sender: S, target: EntityAddress) {
     this.sender = sender;
     this.target = target;
   }

@@ -139,6 +139,6 @@ for (const ending of ["nothing", "a failover", "a restart of all"]) {
     const mails = keys.map((key) => node.get<typeof mailer>("mailer", key).mails());
     for (const received of await time.settled(Promise.all(mails)))
       assert.deepEqual(received, ["packed", "sent"]);
-    for (const each of cluster.running()) assert.equal(each.parts.outbox.delivery.heapBytes, 0);
+    for (const each of cluster.running()) assert.equal(each.parts.outbox.heapBytes, 0);
   });
 }

@@ -5,7 +5,6 @@ import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { noBytes } from "../../../src/model/empty.ts";
 import { batchOperation, encodeBatch } from "../../../src/runtime/outbox/batch-messages.ts";
-import { promptCountMax } from "../../../src/runtime/outbox/confirmation-pace.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 import { callRaw, dialClient } from "../../node/support/raw-peer.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
@@ -135,36 +134,32 @@ for (const [fault, strike] of Object.entries(faults)) {
   });
 }
 
-/** Has so many other tills sell that the calls 1, 2 and 3 linger in their outbox. Returns how many. */
-async function keepBusy(s: Stage): Promise<number> {
-  const count = 2 * promptCountMax;
-  const keys = upTo(999).map((n) => `other ${n}`);
-  const near = keys.filter((key) => s.cluster.primaryOf("till", key) === s.sender);
-  await Promise.all(near.slice(0, count).map((key) => s.cluster.client.get("till", key).sell([0])));
+/** Has the calls 1, 2 and 3 delivered. The last of them lingers in its outbox. */
+async function linger(s: Stage): Promise<void> {
   for (const n of [1, 2, 3]) await s.till.sell([n]);
   await s.cluster.advance(50);
-  assert.equal(s.runs.length, count + 3);
-  assert.ok(s.cluster.node(s.sender).status().outboxDepth >= 3);
-  return count;
+  assert.equal(s.runs.length, 3);
 }
 
-for (const fault of ["the sender crashes", "the sender leaves", "the sender is cut off"]) {
+for (const fault of ["the sender crashes", "the sender is cut off"]) {
   test(`delivered calls that linger in their outbox do not run again when ${fault}`, async () => {
     await using s = await open();
-    const count = await keepBusy(s);
+    await linger(s);
     await faults[fault]!(s);
     await s.cluster.advance(20_000);
     s.cluster.heal();
     await s.cluster.advance(30_000);
     await s.till.sell([4]);
     await s.cluster.advance(1_000);
-    assert.deepEqual((await s.booked()).slice(count), [1, 2, 3, 4]);
+    assert.deepEqual(await s.booked(), [1, 2, 3, 4]);
+    const running = s.cluster.nodes.filter(({ isRunning }) => isRunning);
+    assert.ok(running.some((node) => node.status().counters.outboxRedelivered > 0));
   });
 }
 
 test("a call to a function without state does not linger, so a later crash does not repeat it", async () => {
   await using s = await open();
-  await keepBusy(s);
+  await linger(s);
   const printed: number[] = [];
   s.script.during = (n) => void printed.push(n);
   await s.till.print([7]);

@@ -12,10 +12,7 @@ import { failureOf, lateFailure } from "../../../src/runtime/calls/served-call.t
 import type { CallMessage } from "../../../src/wire/messages.ts";
 import { Addresses } from "../../../src/runtime/calls/addresses.ts";
 import type { NodeCallEnd, NodeCallRequest } from "../../../src/runtime/calls/node-call-request.ts";
-import {
-  OutboxDriver,
-  type OutboxDriverOptions,
-} from "../../../src/runtime/outbox/outbox-driver.ts";
+import { OutboxDelivery, type OutboxOptions } from "../../../src/runtime/outbox/outbox-delivery.ts";
 import { Defects } from "../../../src/runtime/diagnostics/defects.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
@@ -45,7 +42,7 @@ function sent(writers: readonly number[], name = "cart/alice"): Entity {
   return entity;
 }
 
-/** A driver over one entity, whose changes are committed by `commit`. */
+/** The outbox delivery of one entity, whose changes are committed by `commit`. */
 function stage(entity: Entity) {
   const time = new VirtualTime({ seed: 1 });
   /** What has gone straight to the targets' primary, and what `NodeCaller` was asked to retry. */
@@ -108,13 +105,14 @@ function stage(entity: Entity) {
       isPrimary: () => false,
     },
     events: { tell: () => undefined },
+    housekeeping: { putOff: () => false },
     buggify: { settledMin: 1 },
   };
-  const driver = new OutboxDriver(parts as unknown as OutboxDriverOptions);
-  const { onCommit } = driver.hooks({ ...(parts as unknown as TurnServices), isHeld: () => false });
+  const outbox = new OutboxDelivery(parts as unknown as OutboxOptions);
+  const { onCommit } = outbox.hooks(parts as unknown as TurnServices, () => false);
   const committed = (changed: Entity) => onCommit!(1, changed, "commit");
   const seen = { calls, retries, cancelled };
-  return { time, driver, committed, parts, ...seen, changes, ends, told, replica, clock };
+  return { time, outbox, committed, parts, ...seen, changes, ends, told, replica, clock };
 }
 
 test("a delivered call is confirmed also beside a refused one of another writer with its number", async () => {
@@ -177,17 +175,17 @@ test("what was delivered before is not made again while the word of it waits to 
 
 test("what a delivery makes another entity send is known to be out once it is", () => {
   const [alice, bob] = [sent([2]), sent([2], "cart/bob")];
-  const { driver, committed, calls, parts } = stage(alice);
+  const { outbox, committed, calls, parts } = stage(alice);
   parts.attempts.send = (_node, request, attempt) => {
     calls.push({ request, attempt });
     if (calls.length === 1) committed(bob);
     return calls.length;
   };
   committed(alice);
-  assert.deepEqual([calls.length, driver.delivery.depth], [2, 2]);
+  assert.deepEqual([calls.length, outbox.depth], [2, 2]);
   committed(Entity.create("cart/bob"));
   committed(Entity.create("cart/alice"));
-  assert.equal(driver.delivery.depth, 0);
+  assert.equal(outbox.depth, 0);
 });
 
 test("a target is told that a send is over when a majority holds that, with the end of all attempts", async () => {

@@ -12,6 +12,7 @@ function laneOf(calls: readonly Partial<OutboxEntry>[], discarded = 0) {
     partition: 0,
     pending: SendSet.empty,
     bytes: 0,
+    digest: 0,
     isDropped: false,
     callerOf: () => "till",
   };

@@ -1,23 +1,23 @@
 /** Sent calls arrive in order, are tried until answered, and leave the outbox once. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import fc from "fast-check";
 import { outboxCaller, outboxSender } from "../../../src/runtime/outbox/outbox-caller.ts";
 import {
   deliveriesMax,
   OutboxDelivery,
   unqueuedMax,
-  type OutboxPort,
+  type OutboxOptions,
 } from "../../../src/runtime/outbox/outbox-delivery.ts";
 import type { Delivery } from "../../../src/runtime/outbox/delivery.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
-import { periodMs, promptCountMax } from "../../../src/runtime/outbox/confirmation-pace.ts";
-import {
-  lingeringMax,
-  type Answered,
-  type RefusedSend,
-  type SendingEntity,
-} from "../../../src/runtime/outbox/confirmations.ts";
+import { lingeringMax } from "../../../src/runtime/outbox/confirmations.ts";
+import { Courier } from "../../../src/runtime/outbox/courier.ts";
+import type { EndedCalls } from "../../../src/runtime/outbox/end-operation.ts";
+import type { Sender } from "../../../src/runtime/outbox/sender.ts";
+import { SettledSends } from "../../../src/runtime/outbox/settled-sends.ts";
+import type { Hooks } from "../../../src/runtime/hooks.ts";
+import { Housekeeping, periodMs } from "../../../src/runtime/scheduler/housekeeping.ts";
 import { SendSet } from "../../../src/state/envelope/send-set.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
@@ -29,8 +29,12 @@ const partition = 3;
 
 function entry(number: number, key = "main"): OutboxEntry {
   const input = new Uint8Array(0);
-  return { writer: 7, number, functionName: "shop", key, operation: "sell", input, hybridTime: 1 };
+  const functionName = key === "urgent" ? "stateless" : "shop";
+  return { writer: 7, number, functionName, key, operation: "sell", input, hybridTime: 1 };
 }
+
+/** A store of failed sends that never has to drop one. */
+const roomy = { evictedBy: () => [], countEvictedBy: () => 0 };
 
 type End = LatticeError | { retryInMs: number };
 
@@ -40,8 +44,8 @@ interface Attempt {
   end(end?: End): void;
 }
 
-/** A port that keeps what it is asked to do until the test does it. */
-class Stage implements OutboxPort {
+/** A node that keeps the attempts and commits that it is asked for until the test ends them. */
+class Stage {
   readonly time: VirtualTime;
   readonly delivery: OutboxDelivery;
   readonly attempts: Attempt[] = [];
@@ -52,59 +56,87 @@ class Stage implements OutboxPort {
     refused: number;
     done: (isHeld: boolean | undefined) => void;
   }[] = [];
+  onAttempt: (() => void) | undefined;
+  readonly #hooks: Hooks;
 
-  constructor(seed = 1) {
-    this.time = new VirtualTime({ seed });
-    this.delivery = new OutboxDelivery(this.time.node("a"), this);
+  /** @param lingers whether removals wait for the housekeeping */
+  constructor(t: TestContext, { seed = 1, lingers = false } = {}) {
+    const time = (this.time = new VirtualTime({ seed }));
+    const platform = time.node("a");
+    const housekeeping = new Housekeeping(platform.timers, () => time.now);
+    if (!lingers) housekeeping.close();
+    t.mock.restoreAll();
+    t.mock.method(Courier.prototype, "deliver", this.#deliver);
+    t.mock.method(SettledSends.prototype, "note", (_: string, { caller, below }: EndedCalls) =>
+      this.settledOnes.push(`${outboxSender(caller)!} ${below - 1}`),
+    );
+    const replica = { serving: "primary", writer: 7, owners: { processes: ["a", "b", "c"] } };
+    const options = {
+      platform,
+      timers: platform.timers,
+      housekeeping,
+      addresses: {
+        of: (name: string, key: string) => new EntityAddress(name, key, 0),
+        ofName: () => undefined,
+      },
+      registry: { has: () => true, isStateless: (name: string) => name === "stateless" },
+      partitions: { replica: () => replica },
+      moves: { ended: () => undefined },
+      turns: { runInternal: this.#commit },
+      events: {
+        tell: ({ call, code }: { call: string; code: string }) =>
+          this.refusals.push(`${call.at(-1)!} ${code}`),
+      },
+    };
+    this.delivery = new OutboxDelivery(options as unknown as OutboxOptions);
+    this.#hooks = this.delivery.hooks(options as never, () => false);
   }
 
-  addressOf({ functionName, key }: OutboxEntry): EntityAddress {
-    return new EntityAddress(functionName, key, 0);
-  }
-
-  isInherited(): boolean {
-    return false;
-  }
-
-  mayLinger({ key }: OutboxEntry): boolean {
-    return key !== "urgent";
-  }
-
-  deliver({ name: from }: SendingEntity, { calls, attempt, end: done }: Delivery): void {
+  readonly #deliver = ({ name: from }: Sender, { calls, attempt, end: done }: Delivery): void => {
     const address = `${from} ${calls[0]!.key} ${calls[0]!.number}`;
     const end = (how?: End): void =>
       done(how !== undefined && "retryInMs" in how ? how : { ends: [how], runCount: 0 });
     this.attempts.push({ address, attempt, end });
-  }
+    this.onAttempt?.();
+  };
 
-  confirm(
-    _from: SendingEntity,
-    over: readonly Answered[],
-    done: (isHeld: boolean | undefined) => void,
-  ): void {
-    const refused = over.filter(({ error }) => error !== undefined).length;
-    this.confirms.push({ ids: over.map((call) => call.entry.number), refused, done });
-  }
-
-  settled({ name: from }: SendingEntity, call: Answered): void {
-    this.settledOnes.push(`${from} ${call.entry.number}`);
-  }
+  readonly #commit = (_: unknown, change: (draft: object) => void, end: (how: object) => void) => {
+    const ids: number[] = [];
+    let refused = 0;
+    change({
+      outbox: { pending: { has: () => true }, parked: roomy, failures: roomy },
+      confirmSent: (sent: readonly SendId[]) => ids.push(...sent.map(({ number }) => number)),
+      parkSent: ({ number }: SendId) => (refused += Number(ids.push(number) > 0)),
+    });
+    const done = (isHeld: boolean | undefined): void =>
+      end(isHeld === undefined ? { type: "failed" } : { type: "ok", copies: isHeld ? 2 : 1 });
+    this.confirms.push({ ids: ids.sort((a, b) => a - b), refused, done });
+  };
 
   /** Returns the calls that the commit of a sending handler would remove. */
   carry(writer = 7): number[] {
     const ids: SendId[] = [];
     const confirmSent = (more: readonly SendId[]) => void ids.push(...more);
-    this.delivery.confirmationsOf(partition, sender)?.addTo({ writer, confirmSent });
+    const draft = { hasOutput: true, writer, confirmSent };
+    this.#hooks.beforeCommit!(
+      {
+        draft,
+        request: { address: { partition, name: sender } },
+      } as never,
+      undefined as never,
+    );
     return ids.map(({ number }) => number);
-  }
-
-  refused(_from: SendingEntity, { entry: sent, error }: RefusedSend): void {
-    this.refusals.push(`${sent.number} ${error.code}`);
   }
 
   update(at: number, name: string, entries: readonly OutboxEntry[]): void {
     const pending = entries.reduce((set, sent) => set.with(sent), SendSet.empty);
-    this.delivery.update(at, { name, digest: 0, outbox: { pending, bytes: 0 } });
+    const outbox = { pending, count: pending.count, bytes: 0 };
+    this.#hooks.onCommit!(at, { name, digest: 0, outbox } as never, "commit");
+  }
+
+  /** Ends this node's leadership of the sender's partition. */
+  drop(): void {
+    this.#hooks.onPartition!(partition, false);
   }
 
   get open(): string[] {
@@ -119,8 +151,8 @@ class Stage implements OutboxPort {
 
 const unavailable = new LatticeError("unavailable", "later");
 
-test("calls to one target go one at a time in order, to several at once", () => {
-  const s = new Stage();
+test("calls to one target go one at a time in order, to several at once", (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1), entry(2), entry(3, "other")]);
   assert.deepEqual(s.open, ["cart/alice main 1", "cart/alice other 3"]);
   s.end();
@@ -128,8 +160,8 @@ test("calls to one target go one at a time in order, to several at once", () => 
   assert.equal(s.delivery.depth, 3);
 });
 
-test("what ends together leaves the outbox in one commit", async () => {
-  const s = new Stage();
+test("what ends together leaves the outbox in one commit", async (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1, "a"), entry(2, "b"), entry(3, "c")]);
   s.end();
   s.end();
@@ -151,23 +183,19 @@ test("what ends together leaves the outbox in one commit", async () => {
   assert.equal(s.delivery.deliveredCount, 3);
 });
 
-/** A node that has used up the prompt commits of its period. The first of `entries` has ended. */
-async function busyStage(entries: readonly OutboxEntry[]): Promise<Stage> {
-  const s = new Stage();
-  for (let at = 0; at <= promptCountMax; at++) {
-    if (at < promptCountMax) s.update(partition, `cart/${at}`, [entry(1)]);
-    else s.update(partition, sender, entries);
-    s.end();
-  }
+/** A node on which the first of `entries` has ended, and lingers in its outbox. */
+async function lingering(t: TestContext, entries: readonly OutboxEntry[]): Promise<Stage> {
+  const s = new Stage(t, { lingers: true });
+  s.update(partition, sender, entries);
+  s.end();
   await s.time.sleep(1);
-  assert.equal(s.confirms.splice(0).length, promptCountMax);
   return s;
 }
 
 const confirmedIds = ({ confirms }: Stage): number[][] => confirms.map(({ ids }) => ids);
 
-test("a busy node goes on delivering, and removes a period's calls in one commit", async () => {
-  const s = await busyStage([entry(1), entry(2)]);
+test("a node goes on delivering, and removes a period's calls in one commit", async (t) => {
+  const s = await lingering(t, [entry(1), entry(2)]);
   s.end();
   await s.time.sleep(1);
   assert.deepEqual(confirmedIds(s), []);
@@ -175,15 +203,15 @@ test("a busy node goes on delivering, and removes a period's calls in one commit
   assert.deepEqual(confirmedIds(s), [[1, 2]]);
 });
 
-test("a busy node removes nothing from a sender that it no longer leads", async () => {
-  const s = await busyStage([entry(1)]);
-  s.delivery.drop(partition);
+test("a node removes nothing from a sender that it no longer leads", async (t) => {
+  const s = await lingering(t, [entry(1)]);
+  s.drop();
   await s.time.sleep(periodMs);
   assert.deepEqual(confirmedIds(s), []);
 });
 
-test("on a busy node, handlers that keep sending remove the calls without a commit of their own", async () => {
-  const s = await busyStage([entry(1)]);
+test("handlers that keep sending remove the calls without a commit of their own", async (t) => {
+  const s = await lingering(t, [entry(1)]);
   for (let number = 1; number < 20; number++) {
     assert.deepEqual([s.carry(), s.carry()], [[number], []]);
     assert.equal(s.settledOnes.length, number - 1);
@@ -197,15 +225,15 @@ test("on a busy node, handlers that keep sending remove the calls without a comm
   assert.deepEqual(confirmedIds(s), [[20]]);
 });
 
-test("a call is removed all the same if the handler that took it along has failed", async () => {
-  const s = await busyStage([entry(1)]);
+test("a call is removed all the same if the handler that took it along has failed", async (t) => {
+  const s = await lingering(t, [entry(1)]);
   assert.deepEqual(s.carry(), [1]);
   await s.time.sleep(periodMs);
   assert.deepEqual([confirmedIds(s), s.settledOnes], [[[1]], []]);
 });
 
-test("a handler removes no call of another term, and none that was refused", async () => {
-  const s = await busyStage([entry(1), entry(2)]);
+test("a handler removes no call of another term, and none that was refused", async (t) => {
+  const s = await lingering(t, [entry(1), entry(2)]);
   assert.deepEqual(s.carry(8), []);
   s.end(new LatticeError("handler_error", "no"));
   assert.deepEqual(s.carry(), []);
@@ -220,8 +248,8 @@ const urgencies: Record<string, { more: OutboxEntry[]; end?: End }> = {
 };
 
 for (const [what, { more, end }] of Object.entries(urgencies)) {
-  test(`on a busy node, ${what} ends the wait of the calls before it`, async () => {
-    const s = await busyStage([entry(1)]);
+  test(`${what} ends the wait of the calls before it`, async (t) => {
+    const s = await lingering(t, [entry(1)]);
     s.update(partition, sender, [entry(1), ...more]);
     s.end(end);
     await s.time.sleep(1);
@@ -231,8 +259,8 @@ for (const [what, { more, end }] of Object.entries(urgencies)) {
   });
 }
 
-test("a call without an answer is made again after a back-off, before what comes after it", async () => {
-  const s = new Stage();
+test("a call without an answer is made again after a back-off, before what comes after it", async (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1), entry(2)]);
   s.end(unavailable);
   assert.deepEqual(s.open, []);
@@ -248,8 +276,8 @@ test("a call without an answer is made again after a back-off, before what comes
   assert.equal(s.attempts.at(0)?.attempt, 1);
 });
 
-test("a final refusal is reported, and the next call goes on once it is committed", async () => {
-  const s = new Stage();
+test("a final refusal is reported, and the next call goes on once it is committed", async (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1), entry(2)]);
   s.end(new LatticeError("handler_error", "no"));
   assert.deepEqual([s.open, s.refusals], [[], ["1 handler_error"]]);
@@ -259,8 +287,8 @@ test("a final refusal is reported, and the next call goes on once it is committe
   assert.deepEqual(s.open, ["cart/alice main 2"]);
 });
 
-test("a confirmation that is not known to be committed is made again with what came since", async () => {
-  const s = new Stage();
+test("a confirmation that is not known to be committed is made again with what came since", async (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1), entry(2)]);
   s.end();
   await s.time.run();
@@ -270,8 +298,8 @@ test("a confirmation that is not known to be committed is made again with what c
   assert.deepEqual([s.confirms[1]?.ids, s.confirms[1]?.refused], [[1, 2], 1]);
 });
 
-test("telling the same outbox again delivers nothing twice", () => {
-  const s = new Stage();
+test("telling the same outbox again delivers nothing twice", (t) => {
+  const s = new Stage(t);
   const entries = [entry(1), entry(2)];
   s.update(partition, sender, entries);
   s.update(partition, sender, entries);
@@ -280,8 +308,8 @@ test("telling the same outbox again delivers nothing twice", () => {
   assert.deepEqual(s.open, ["cart/alice main 2"]);
 });
 
-test("what somebody else took out of the outbox is not delivered", async () => {
-  const s = new Stage();
+test("what somebody else took out of the outbox is not delivered", async (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1), entry(2), entry(3)]);
   s.update(partition, sender, [entry(1), entry(3)]);
   s.end();
@@ -292,12 +320,12 @@ test("what somebody else took out of the outbox is not delivered", async () => {
   assert.equal(s.delivery.depth, 0);
 });
 
-test("an entity that is led by another node now is let go of, whatever still comes", async () => {
-  const s = new Stage();
+test("an entity that is led by another node now is let go of, whatever still comes", async (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1), entry(2)]);
   s.update(partition + 1, "cart/bob", [entry(1, "bob")]);
   s.end(unavailable);
-  s.delivery.drop(partition);
+  s.drop();
   assert.equal(s.delivery.depth, 1);
   s.end();
   await s.time.run();
@@ -312,9 +340,9 @@ test("an entity that is led by another node now is let go of, whatever still com
   assert.deepEqual([s.delivery.depth, s.confirms.length], [0, 1]);
 });
 
-test("no more than so many calls are under way at once", () => {
+test("no more than so many calls are under way at once", (t) => {
   const mostCount = unqueuedMax + deliveriesMax;
-  const s = new Stage();
+  const s = new Stage(t);
   const entries = Array.from({ length: mostCount + 50 }, (_, i) => entry(i, `k${i}`));
   s.update(partition, sender, entries);
   assert.equal(s.attempts.length, mostCount);
@@ -323,7 +351,7 @@ test("no more than so many calls are under way at once", () => {
   assert.equal(s.attempts.length, mostCount);
 });
 
-test("whatever fails, every call takes effect in order per target and leaves the outbox", async () => {
+test("whatever fails, every call takes effect in order per target and leaves the outbox", async (t) => {
   const keys = fc.array(fc.constantFrom("a", "b", "c"), { minLength: 1, maxLength: 20 });
   await fc.assert(
     fc.asyncProperty(
@@ -331,7 +359,7 @@ test("whatever fails, every call takes effect in order per target and leaves the
       fc.array(fc.nat(3), { minLength: 1 }),
       fc.nat(),
       async (sent, luck, seed) => {
-        const s = new Stage(seed);
+        const s = new Stage(t, { seed });
         let outbox = sent.map((key, number) => entry(number, key));
         const arrived = new Map<string, number>();
         s.update(partition, sender, outbox);
@@ -371,8 +399,8 @@ test("the sender of a call stands in its caller", () => {
   assert.equal(outboxSender("V1StGXR8_Z5jdHi6B-myT"), undefined);
 });
 
-test("a late end of what somebody else took out does not touch what is sent since", async () => {
-  const s = new Stage();
+test("a late end of what somebody else took out does not touch what is sent since", async (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1)]);
   const late = s.attempts.shift();
   s.update(partition, sender, []);
@@ -391,12 +419,10 @@ test("a late end of what somebody else took out does not touch what is sent sinc
   assert.equal(s.delivery.depth, 0);
 });
 
-test("an outbox told anew while its calls go out sends each of them once, in order", () => {
-  const s = new Stage();
+test("an outbox told anew while its calls go out sends each of them once, in order", (t) => {
+  const s = new Stage(t);
   const entries = [entry(1), entry(2), entry(3, "other")];
-  const deliver = s.deliver.bind(s);
-  s.deliver = (...args) => {
-    deliver(...args);
+  s.onAttempt = () => {
     // A turn of the sender itself, run here at once, has sent one more.
     if (entries.length === 5) return;
     entries.push(entry(entries.length + 1));
@@ -418,8 +444,8 @@ test("an outbox told anew while its calls go out sends each of them once, in ord
   );
 });
 
-test("an outbox told again is known by its calls, whichever objects they stand in", () => {
-  const s = new Stage();
+test("an outbox told again is known by its calls, whichever objects they stand in", (t) => {
+  const s = new Stage(t);
   const entries = Array.from({ length: 1_000 }, (_, index) => entry(index, `k${index % 9}`));
   s.update(partition, sender, entries);
   assert.equal(s.delivery.depth, 1_000);
@@ -435,8 +461,8 @@ test("an outbox told again is known by its calls, whichever objects they stand i
   assert.equal(s.attempts.length, 9, "one to each target, whichever object it stands in");
 });
 
-test("what is over is settled once copies hold that, unless it may be on its way once more", async () => {
-  const s = new Stage();
+test("what is over is settled once copies hold that, unless it may be on its way once more", async (t) => {
+  const s = new Stage(t);
   s.update(partition, sender, [entry(1), entry(2)]);
   s.end();
   await s.time.run();
@@ -444,7 +470,7 @@ test("what is over is settled once copies hold that, unless it may be on its way
   assert.deepEqual(s.settledOnes, ["cart/alice 1"]);
   s.end();
   await s.time.run();
-  s.delivery.drop(partition);
+  s.drop();
   // This node leads it again, and the second call is made anew before it is known to be over.
   s.update(partition, sender, [entry(2)]);
   assert.deepEqual(s.open, ["cart/alice main 2"]);

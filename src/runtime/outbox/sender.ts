@@ -1,0 +1,18 @@
+/** What a primary knows of an entity whose outbox it delivers. */
+import type { EntityName, PartitionId, WriterId } from "../../model/ids.ts";
+import type { SendSet } from "../../state/envelope/send-set.ts";
+
+export interface Sender {
+  readonly name: EntityName;
+  readonly partition: PartitionId;
+  /** The calls in the entity's committed outbox. */
+  readonly pending: SendSet;
+  /** The estimated encoded size of those calls. */
+  readonly bytes: number;
+  /** The digest of the entity's state that `pending` was taken from. */
+  readonly digest: number;
+  /** Whether this node has stopped delivering for the entity. */
+  isDropped: boolean;
+  /** The caller id of the entity's calls that `writer` has numbered. */
+  callerOf(writer: WriterId): string;
+}
