@@ -26,7 +26,7 @@ const needs: readonly Need[] = [
   [(s) => s.hasText, /^texts-/],
   [(s) => s.buggify.historyBytes !== undefined, /^texts-|^arrived-|^unsaved-/],
   [(s) => s.backupCount > 0, /^backups-|^restore/],
-  [(s) => s.taskCount > 0, /steps/],
+  [(s) => s.taskCount > 0, /steps|^tasks-/],
   [(s) => s.transactionBurstCount > 0, /transaction/],
   [
     (s) => s.transferBurstCount > 0 && s.faults[0] === "ambush",

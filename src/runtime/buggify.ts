@@ -2,7 +2,7 @@
  * Settings with which a simulation makes a node's rare code paths common, where network faults and
  * crashes cannot ("buggify": FoundationDB; Zhou et al., SIGMOD 2021). Unused outside simulations.
  */
-import type { Step } from "../definition/tasks.ts";
+import type { Step, TaskEnd } from "../definition/tasks.ts";
 import type { DampingRules } from "../membership/flap-damping.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { ReplicationMessage } from "../wire/replication-messages.ts";
@@ -21,6 +21,8 @@ export interface Buggify {
   readonly checksAll?: boolean | undefined;
   /** Runs the bodies of tasks' steps, so that a test can observe or replace them. */
   readonly runStep?: ((site: StepSite) => unknown) | undefined;
+  /** Is told the end of a task that no commit will show, because the same commit removes the task. */
+  readonly onUnstoredEnd?: ((token: string, end: TaskEnd) => void) | undefined;
   /** How long a task that only waits stays in memory before it is suspended. */
   readonly taskIdleMs?: number | undefined;
   /**

@@ -303,7 +303,7 @@ export async function createTestCluster<F extends Functions>(
   const onRangeWarning = printOnce();
   const cluster: SimulatedCluster = await SimulatedCluster.create({
     auth: typeof auth === "function" ? testAuth(auth, () => cluster.time) : auth,
-    buggify: { runStep: tasks.runStep },
+    buggify: { runStep: tasks.runStep, onUnstoredEnd: tasks.onUnstoredEnd },
     onSplitRisk: typeof onSplitRisk === "function" ? oncePerFunction(onSplitRisk) : onSplitRisk,
     onStart: tasks.observe,
     featureOptions: () => ({ onRangeWarning }),

@@ -29,6 +29,8 @@ interface KeyTasks {
 export class TestTasks {
   readonly #replaced: Replaced[] = [];
   readonly #keys = new Map<string, KeyTasks>();
+  /** The ends whose commits are under way, by task token. */
+  readonly #unstoredEnds = new Map<string, TaskEnd>();
   /** The latest attempt of each step that is running, by idempotency key. */
   readonly #attempts = new Map<string, Step>();
 
@@ -52,13 +54,24 @@ export class TestTasks {
       const known = this.of(functionName, key);
       if (known === undefined && tasks.length === 0) return;
       const ends = known?.ends ?? new Map<string, TaskEnd>();
+      for (const [id, { token }] of known?.unfinished ?? []) {
+        const end = this.#unstoredEnds.get(token);
+        if (end === undefined || tasks.some((task) => task.token === token)) continue;
+        this.#unstoredEnds.delete(token);
+        ends.set(id, end);
+      }
       for (const task of tasks) {
+        if (task.isEnding) this.#unstoredEnds.delete(task.token);
         if (task.isEnding) ends.set(task.start.id, endOf(task));
         else ends.delete(task.start.id);
       }
       const unfinished = new Map(tasks.map((task) => [task.start.id, task]));
       this.#keys.set(`${functionName}/${key}`, { unfinished, ends });
     });
+  };
+
+  readonly onUnstoredEnd = (token: string, end: TaskEnd): void => {
+    this.#unstoredEnds.set(token, end);
   };
 
   readonly runStep = async ({ entity, name, step, body }: StepSite): Promise<unknown> => {

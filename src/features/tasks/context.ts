@@ -43,13 +43,14 @@ const addedBytes = new WeakMap<Turn, number>();
 /** The time from a repeated failure to the next run, so that code that always retries cannot spin. */
 const retryBackOff: BackOff = { baseMs: 250, maxMs: 60_000 };
 
-export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
+/** @param onStart is told the token of each task that a turn starts */
+export function taskMembers(runtime: Runtime, onStart: OnStart): Record<string, ContextMember> {
   return {
     start:
       (turn) =>
       (name: string, input: unknown, options: StartOptions = {}, ...extra: unknown[]) => {
         checkEnd("start", options, extra);
-        return start(writing(turn, "start"), runtime, { name, input, options });
+        return start(writing(turn, "start"), runtime, { name, input, options }, onStart);
       },
     notify:
       (turn) =>
@@ -120,13 +121,15 @@ export function canCall({ registry }: Runtime, entity: EntityName, name: string)
   return handlers.includes(name) || queries.includes(name);
 }
 
+type OnStart = (draft: Draft, token: string) => void;
+
 interface StartRequest {
   readonly name: string;
   readonly input: unknown;
   readonly options: StartOptions;
 }
 
-function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
+function start(turn: Turn, runtime: Runtime, request: StartRequest, onStart: OnStart): string {
   const { name, options } = request;
   const draft = turn.draft!;
   try {
@@ -155,6 +158,7 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
   const at = Math.floor(runtime.clusterNow());
   if (options.id !== undefined) supersede(draft, id);
   StoredTask.add(draft.taskRecords, token, { id, name, input, onEnd, principal, at });
+  onStart(draft, token);
   return id;
 }
 

@@ -13,6 +13,7 @@ import type { Keeping } from "../events/services.ts";
 import { cancellation, cancelTaskOperation, removeTaskOperation, taskMembers } from "./context.ts";
 import { callOperation, heartbeatOperation, nudgeOperation, reportOperation } from "./messages.ts";
 import { FailedTaskKeys } from "./failed-task-keys.ts";
+import { FirstClaims } from "./first-claims.ts";
 import { failedTaskOperations } from "./retry.ts";
 import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
@@ -33,6 +34,7 @@ export const tasksFeature = (runtime: Runtime) => {
   const turns = new TaskTurns(runtime);
   const failedKeys = new FailedTaskKeys(runtime, turns);
   const runs = new Runs(runtime);
+  const firstClaims = new FirstClaims(runtime, runs);
   const troubles = new TaskTroubles(runtime);
   const driver = new TaskDriver(runtime, turns, runs, troubles);
   const takeover: TakeoverScan = new TakeoverScan(runtime, {
@@ -49,22 +51,20 @@ export const tasksFeature = (runtime: Runtime) => {
   events.setOutputReader((turn, options) => readOutput(runtime, turn, options));
   return {
     index,
-    context: { ...taskMembers(runtime), taskOutput: outputMember(runtime) },
+    context: { ...taskMembers(runtime, firstClaims.noteStart), taskOutput: outputMember(runtime) },
     operations: {
       [cancelTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: false })),
       [removeTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: true })),
       ...failedTaskOperations(runtime),
       [taskRecordsOperation]: taskRecordsTurn(runtime),
-      ...answering(reportOperation, ({ input }) => turns.report(input)),
+      ...answering(reportOperation, ({ input }) => driver.report(input)),
       ...answering(callOperation, ({ input }) => driver.call(input)),
       ...answering(heartbeatOperation, ({ input }) => driver.heard(input)),
-      ...answering(nudgeOperation, ({ input }) => {
-        runs.nudge(input);
-        return null;
-      }),
+      ...answering(nudgeOperation, ({ input }) => runs.nudge(input)),
     },
     beforeHandler: (turn) => triggerOf(turn)?.before?.(turn.draft!),
     beforeCommit: (turn, result) => triggerOf(turn)?.after?.(turn.draft!, result),
+    ifUsed: { by: hasTasks, beforeCommit: firstClaims.beforeCommit },
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;
       if (cause !== "commit" || !driver.hasOnlyProgressed(entity))
@@ -108,11 +108,12 @@ function pendingTasks(goal: Goal, driver: TaskDriver, runs: Runs): string | unde
   }
 }
 
-function keepOutput(
-  { definition }: RegisteredFunction,
-  tasks: () => TaskRecords,
-): Keeping | undefined {
-  if (Object.keys(definition.tasks ?? {}).length === 0) return undefined;
+function hasTasks({ definition }: RegisteredFunction): boolean {
+  return Object.keys(definition.tasks ?? {}).length > 0;
+}
+
+function keepOutput(registered: RegisteredFunction, tasks: () => TaskRecords): Keeping | undefined {
+  if (!hasTasks(registered)) return undefined;
   const stamps = StoredTask.all(tasks()).map((task) => task.get("output") ?? Infinity);
   return { forMs: outputKeptMs, since: Math.min(...stamps) };
 }

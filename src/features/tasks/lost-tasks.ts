@@ -34,17 +34,24 @@ export function seenTasksOf(
   }));
 }
 
+interface Comparison {
+  readonly before: readonly SeenTask[];
+  readonly after: readonly SeenTask[];
+  /** The tokens of the tasks that were removed with their end. Those that are gone are taken out. */
+  readonly retired: Set<string> | undefined;
+}
+
 /** Logs the tasks that are in `before` but not in `after`. Those that expired count as failed. */
 export function reportLostTasks(
   { platform: { logger }, clusterNow }: Runtime,
   troubles: TaskTroubles,
   entity: EntityName,
-  { before, after }: Readonly<Record<"before" | "after", readonly SeenTask[]>>,
+  { before, after, retired }: Comparison,
 ): void {
   if (before.every(({ token }, index) => token === after[index]?.token)) return;
   const kept = new Set(after.map(({ token }) => token));
   for (const { token, id, name, isEnding, expireAt = Infinity } of before) {
-    if (kept.has(token)) continue;
+    if (kept.has(token) || retired?.delete(token) === true) continue;
     const fields = { entity, task: name, id };
     if (expireAt <= clusterNow()) {
       const message = "a task has expired with its key: raise ttlMs, or call ctx.expireIn";

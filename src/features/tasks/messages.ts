@@ -67,10 +67,10 @@ export const callOperation: RequestName<HandlerCall, Outcome | null> = "(task-ca
 export const heartbeatOperation: RequestName<readonly Heartbeat[], readonly boolean[]> =
   "(task-heartbeat)";
 /**
- * The request that tells the node running a task that its claim on the task has ended. The input is
- * the claim's id.
+ * The request that makes a run check its claim. The input is the claim's id. The answer says whether
+ * the node has that run, and is `null` before protocol 15.
  */
-export const nudgeOperation: RequestName<string, null> = "(task-nudge)";
+export const nudgeOperation: RequestName<string, boolean | null> = "(task-nudge)";
 
 export const heartbeatMs = 1_000;
 export const requestTimeoutMs = 10_000;

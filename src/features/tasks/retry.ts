@@ -108,6 +108,16 @@ export function retire(
   task.remove();
 }
 
+/**
+ * Whether the commit that ends a task may also remove it, because nothing has to follow. A failure
+ * is counted once it is committed, and so is the end of a failed call's asks (`endFailedCalls`).
+ */
+export function mayRetireAtOnce(task: StoredTask): boolean {
+  if (task.start.onEnd !== "" || task.get("end")?.state !== "done") return false;
+  const steps = [...task.list("step").values()];
+  return !steps.some(({ kind = "call", state }) => kind === "call" && state === "failed");
+}
+
 function nameOfEnd({ entity }: Draft, task: Pick<StoredTask, "token" | "start">): WorkName {
   return nameOfTrigger(entity.name, { identity: identityOfEnd(task) });
 }

@@ -67,6 +67,11 @@ export class Run {
   readonly #queue: (Change | (() => void))[] = [];
   #queuedBytes = 0;
   #reportCount = 0;
+  /**
+   * Whether a report is sent even without changes. The first one is, because nothing else waits
+   * until the task's start is on disk.
+   */
+  #mustReport = true;
   /** The number of steps and calls in progress. */
   #activeCount = 0;
   #eventTimer: Timer | undefined;
@@ -116,7 +121,7 @@ export class Run {
 
   /**
    * Queues a change for the primary without waiting for its commit. This is safe because every
-   * later side effect waits for `flush`, and it lets the end of one step share a commit with the
+   * later side effect waits for that commit, and it lets the end of one step share a commit with the
    * start of the next.
    * @throws LatticeError `overloaded` if the change is an event and the queue is full
    */
@@ -136,6 +141,12 @@ export class Run {
    * are up to date.
    */
   flush(): Promise<void> {
+    this.#mustReport = true;
+    return this.committed();
+  }
+
+  /** Resolves when all of the task's changes so far are committed. If they are, no report is sent. */
+  committed(): Promise<void> {
     return new Promise((resolve) => {
       if (this.isOver) return;
       this.#queue.push(resolve);
@@ -303,12 +314,18 @@ export class Run {
       const batch = this.#takeBatch();
       this.#isUrged = this.#queue.length > 0;
       const changes = batch.filter((item) => typeof item !== "function");
-      const report = { number: ++this.#reportCount, changes, awaited: this.awaited, ...this.name };
-      this.#addNotes(await this.request(reportOperation, report));
+      if (changes.length > 0 || this.#mustReport) await this.#report(changes);
       if (!this.isOver) this.#resume(batch);
     }
     this.#isSending = false;
     if (this.#isUrged) this.#sendSoon();
+  }
+
+  async #report(changes: readonly Change[]): Promise<void> {
+    // What is left in the queue may include a `flush`.
+    this.#mustReport &&= this.#queue.length > 0;
+    const report = { number: ++this.#reportCount, changes, awaited: this.awaited, ...this.name };
+    this.#addNotes(await this.request(reportOperation, report));
   }
 
   #resume(batch: readonly (Change | (() => void))[]): void {

@@ -11,6 +11,7 @@ import {
   type PartitionId,
 } from "../../model/ids.ts";
 import { sharesWithinKeys } from "../../model/memory-shares.ts";
+import type { Timer } from "../../platform/platform.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { codeOf } from "./context.ts";
@@ -47,7 +48,8 @@ export class Runs {
   readonly #idleByEntity = new Map<EntityName, Set<Run>>();
   readonly #places: StepPlaces;
   #isLeaving = false;
-  #isBeating = false;
+  /** Sends the next heartbeats. It is set only while there are runs. */
+  #beatTimer: Timer | undefined;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -73,7 +75,7 @@ export class Runs {
   }
 
   /**
-   * Prepares to run a task by reading its records while this node is claiming it.
+   * Prepares to run a task by reading its records as they are when it is claimed.
    * @returns a function that starts the run; call it once the claim is committed
    */
   prepare(name: RunName, task: StoredTask): () => void {
@@ -90,7 +92,7 @@ export class Runs {
     return () => {
       const run: Run = new Run(this.#runtime, name, notes, {
         idleChanged: (isIdle) => (isIdle ? this.#addIdle(run) : this.#deleteIdle(run)),
-        dropped: () => this.#runs.delete(name.claim),
+        dropped: () => this.#delete(run),
       });
       this.#runs.set(name.claim, run);
       this.#beatLater();
@@ -105,9 +107,11 @@ export class Runs {
 
   /**
    * Makes a running task report to the primary, so that it learns whether its claim is still valid.
+   * Returns whether this node has the run.
    */
-  nudge(claim: string): void {
+  nudge(claim: string): boolean {
     void this.#runs.get(claim)?.flush();
+    return this.has(claim);
   }
 
   /** Passes an entity's committed notifications to the idle runs that wait for them. */
@@ -137,6 +141,14 @@ export class Runs {
   stop(): void {
     this.#isLeaving = true;
     for (const run of this.#runs.values()) run.drop();
+  }
+
+  #delete(run: Run): void {
+    const { claim } = run.name;
+    if (this.#runs.get(claim) === run) this.#runs.delete(claim);
+    if (this.#runs.size > 0) return;
+    this.#beatTimer?.cancel();
+    this.#beatTimer = undefined;
   }
 
   #addIdle(run: Run): void {
@@ -174,10 +186,8 @@ export class Runs {
   }
 
   #beatLater(): void {
-    if (this.#isBeating || this.#runs.size === 0) return;
-    this.#isBeating = true;
-    this.#runtime.scheduler.after(heartbeatMs, () => {
-      this.#isBeating = false;
+    this.#beatTimer ??= this.#runtime.scheduler.after(heartbeatMs, () => {
+      this.#beatTimer = undefined;
       this.#beatLater();
       const byPrimary = new Map<NodeId, Run[]>();
       for (const run of this.#runs.values()) {

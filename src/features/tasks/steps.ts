@@ -538,7 +538,8 @@ class Execution {
     const call = { name, handler, principal, input: encoded(given, "input"), ...run.name };
     if (run.isLeaving) return never();
     return run.active(async () => {
-      await run.flush();
+      // The handler may act on other keys before it commits, so no replay may differ up to here.
+      await run.committed();
       this.#steps.noteBegun(name);
       const timeoutMs = Math.min(limits.deadlineMsMax, settings.deadlineMs + requestTimeoutMs);
       const placed = this.#steps.count === 1 ? this.#order.reserve() : undefined;

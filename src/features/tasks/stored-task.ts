@@ -233,6 +233,14 @@ export class StoredTask {
     return isPast ? undefined : obstacle;
   }
 
+  /** Whether the task has its first claim, and nothing has been recorded under it. */
+  get hasUnusedClaim(): boolean {
+    const claim = this.get("claim");
+    if (claim?.reportCount !== 0 || claim.lostCount > 0 || this.isEnding) return false;
+    const entries = this.#taskRecords.entries(this.token);
+    return !entries.some((entry) => entry === "obstacle" || entry.startsWith("step:"));
+  }
+
   isClaimedBy(claim: string): boolean {
     return this.get("claim")?.id === claim && !this.isEnding;
   }

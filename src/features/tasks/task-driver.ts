@@ -1,11 +1,9 @@
 /**
  * Drives the tasks of the entities that this node leads: claims those that are due, replaces runs
  * that stop sending heartbeats, and ends tasks. It acts only on committed task records, so a new
- * primary can continue from them. It counts missed heartbeat rounds rather than elapsed time, so a
- * pause of this node does not make runs seem dead.
+ * primary can continue from them.
  */
 import type { TaskError } from "../../definition/task-view.ts";
-import { isLive } from "../../membership/member.ts";
 import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
@@ -16,38 +14,34 @@ import { notQueued } from "../../runtime/scheduler/due-queue.ts";
 import { PacedScan } from "../../runtime/scheduler/paced-scan.ts";
 import type { Job } from "../../runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
+import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
+import { ClaimWatch } from "./claim-watch.ts";
 import { canCall, codeOf } from "./context.ts";
 import { onEndFailure, type KeptError } from "./handler-errors.ts";
 import { reportLostTasks, seenTasksOf, type SeenTask } from "./lost-tasks.ts";
 import {
   heartbeatMs,
-  nudgeOperation,
-  requestTimeoutMs,
   type HandlerCall,
   type Heartbeat,
+  type Notes,
+  type Report,
 } from "./messages.ts";
 import { missingCodeError, noteObstacle, stuckReason } from "./obstacles.ts";
-import { retire } from "./retry.ts";
+import { mayRetireAtOnce, retire } from "./retry.ts";
 import { taskSite, type Runs } from "./runs.ts";
 import { errorOf } from "./step-errors.ts";
-import { taskRecordsOf, StoredTask, type Claim, type Outcome } from "./stored-task.ts";
+import { taskRecordsOf, StoredTask, type Outcome } from "./stored-task.ts";
 import { readingPace } from "./takeover-scan.ts";
 import type { TaskTroubles } from "./task-troubles.ts";
-import type { TaskTurns } from "./task-turns.ts";
+import { endOf, type TaskTurns } from "./task-turns.ts";
 
-const silentRoundsMax = 5;
 /**
  * A task fails after this many consecutive runs were lost without recording anything, because it
  * may be crashing its nodes.
  */
 const lostClaimsMax = 10;
-/**
- * A task that blocks its node's event loop is quarantined. When the quarantine ends, the existing
- * run has this long to contact the primary before a new run replaces it.
- */
-const comebackMs = 3_000;
 /** How many claims, calls and ends of tasks a node has under way, not counting stalled ones. */
 const actionsMax = 256;
 
@@ -65,6 +59,8 @@ class EntityWithTasks implements Job {
   failureCount = 0;
   hasWarned = false;
   seen: readonly SeenTask[] = [];
+  /** The tokens of the tasks that were removed with their end, and so are never seen ending. */
+  retired: Set<string> | undefined = undefined;
 
   constructor(name: EntityName, look: (led: EntityWithTasks) => void) {
     this.name = name;
@@ -74,16 +70,6 @@ class EntityWithTasks implements Job {
   run(): void {
     this.#reconcile(this);
   }
-}
-
-interface Watched {
-  readonly claim: Claim;
-  silentCount: number;
-  /**
-   * The cluster time, in milliseconds, before which the task is not reassigned. This gives a run
-   * that was quarantined for blocking its node time to resume.
-   */
-  keptUntil?: number;
 }
 
 /** A handler that a task has called and that this node's code lacks. */
@@ -102,8 +88,7 @@ export class TaskDriver {
   readonly #missingCalls = new Map<EntityWithTasks, Map<string, MissingCall>>();
   readonly #led = new Map<EntityName, EntityWithTasks>();
   readonly #byPartition = new LedKeys<EntityWithTasks>();
-  /** The claims whose heartbeats are monitored, by entity and claim id. */
-  readonly #watched = new Map<EntityWithTasks, ReadonlyMap<string, Watched>>();
+  readonly #claims: ClaimWatch<EntityWithTasks>;
   /**
    * The tasks that are being claimed or ended. Each entry combines the entity's name and the task's
    * token.
@@ -114,13 +99,13 @@ export class TaskDriver {
   readonly #calls = new Map<string, Promise<Outcome | null>>();
   /** The packed entities that are due for a check, which has to decode them. */
   readonly #packed: PacedScan<EntityWithTasks>;
-  #isCounting = false;
 
   constructor(runtime: Runtime, turns: TaskTurns, runs: Runs, troubles: TaskTroubles) {
     this.#runtime = runtime;
     this.#turns = turns;
     this.#runs = runs;
     this.#troubles = troubles;
+    this.#claims = new ClaimWatch(runtime, runs, (led) => this.#lookSoon(led));
     this.#actions = new WorkQueue(runtime.scheduler, actionsMax, (action, ended) => {
       void action().then(ended);
     });
@@ -135,13 +120,11 @@ export class TaskDriver {
   /** Whether a task is about to be claimed or ended. This scans all entities with tasks. */
   get isBusy(): boolean {
     const now = this.#runtime.clusterNow();
-    const isUnheard = (claims: ReadonlyMap<string, Watched>): boolean =>
-      [...claims.values()].some(({ silentCount }) => silentCount > 1);
     return (
       this.#busy.size > 0 ||
       !this.#packed.isIdle ||
       [...this.#led.values()].some(({ dueAt }) => dueAt <= now) ||
-      [...this.#watched.values()].some(isUnheard)
+      this.#claims.isAnyUnheard
     );
   }
 
@@ -162,7 +145,7 @@ export class TaskDriver {
   #runsUnhindered(led: EntityWithTasks, task: StoredTask): boolean {
     const claim = task.get("claim");
     if (claim === undefined || task.isEnding || task.get("obstacle") !== undefined) return false;
-    return this.#watched.get(led)?.has(claim.id) === true;
+    return this.#claims.has(led, claim.id);
   }
 
   /** Schedules a check of an entity's tasks after a commit. */
@@ -230,12 +213,25 @@ export class TaskDriver {
   heard(heartbeats: readonly Heartbeat[]): boolean[] {
     return heartbeats.map((heartbeat) => {
       const led = this.#led.get(heartbeat.entity);
-      const watched = led && this.#watched.get(led)?.get(heartbeat.claim);
-      if (watched !== undefined) watched.silentCount = 0;
+      if (led !== undefined) this.#claims.heard(led, heartbeat.claim);
       const task = StoredTask.find(this.#taskRecordsOf(heartbeat.entity), heartbeat.token);
       return task?.isClaimedBy(heartbeat.claim) !== true || task.hasNote(heartbeat.awaited);
     });
   }
+
+  /** Records a run's report. If that leaves nothing to do for the task, the same commit removes it. */
+  report(report: Report): Promise<Notes | null> {
+    return this.#turns.report(report, this.#retireAtOnce);
+  }
+
+  readonly #retireAtOnce = (task: StoredTask, draft: Draft): void => {
+    const led = this.#led.get(draft.entity.name);
+    if (led === undefined || !mayRetireAtOnce(task)) return;
+    this.#runtime.buggify.onUnstoredEnd?.(task.token, endOf(task));
+    retire(this.#runtime, draft, task);
+    (led.retired ??= new Set()).add(task.token);
+    this.#missingCalls.get(led)?.delete(task.token);
+  };
 
   /**
    * Queues the handler of a `task.call`, so that calls that hang cannot fill the node. A repeated
@@ -312,7 +308,7 @@ export class TaskDriver {
     this.#missingCalls.delete(led);
     this.#troubles.setMissing(led.name, []);
     this.#troubles.setFailing(led.name, []);
-    this.#watched.delete(led);
+    this.#claims.forget(led);
   }
 
   readonly #look = (led: EntityWithTasks): void => {
@@ -336,10 +332,14 @@ export class TaskDriver {
     const taskRecords = taskRecordsOf(entity, clusterNow());
     const tokens = taskRecords.tokens();
     const tasks = StoredTask.all(taskRecords);
-    this.#watch(led, tasks);
+    this.#claims.update(led, tasks);
     this.#reportStuck(led, tasks);
     const after = seenTasksOf(entity, tasks, clusterNow());
-    reportLostTasks(this.#runtime, this.#troubles, led.name, { before: led.seen, after });
+    reportLostTasks(this.#runtime, this.#troubles, led.name, {
+      before: led.seen,
+      after,
+      retired: led.retired,
+    });
     led.seen = after;
     let nextAt = Infinity;
     for (const token of tokens) {
@@ -380,18 +380,28 @@ export class TaskDriver {
     } else if (claim === undefined && task.dueAt > clusterNow()) {
       return task.dueAt;
     } else if (this.#runtime.registry.userCode.refusal(taskSite(led.name, task.start.name))) {
-      if (claim) this.#watched.get(led)!.get(claim.id)!.keptUntil = clusterNow() + comebackMs;
+      if (claim) this.#claims.keep(led, claim.id);
       return clusterNow() + heartbeatMs;
-    } else if (claim === undefined || this.#isLost(this.#watched.get(led)!.get(claim.id)!)) {
-      if (this.#hasCode(led, task) && !this.#runs.isLeaving)
-        this.#queueClaim(led, task.token, claim?.id);
+    } else if (claim === undefined || this.#claims.isLost(led, claim.id) || this.#isReady(task)) {
+      if (this.#hasCode(led, task) && !this.#runs.isLeaving) this.#queueRun(led, task);
     }
     return Infinity;
   }
 
-  /** Queues a claim without holding on to the entity, since very many may be due at once. */
-  #queueClaim(led: EntityWithTasks, token: string, lost: string | undefined): void {
-    this.#act(led, token, () => this.#claim(led, token, lost));
+  /** Whether a task has a claim of this process whose run has yet to begin. */
+  #isReady(task: StoredTask): boolean {
+    const { self, boot } = this.#runtime;
+    const claim = task.get("claim");
+    if (claim?.node !== self || claim.boot !== boot) return false;
+    return !this.#runs.has(claim.id) && task.hasUnusedClaim;
+  }
+
+  /** Queues a task's next run without holding on to the entity, since very many may be due at once. */
+  #queueRun(led: EntityWithTasks, task: StoredTask): void {
+    const { token } = task;
+    const lost = task.get("claim")?.id;
+    if (this.#isReady(task)) this.#act(led, token, () => this.#begin(led, token));
+    else this.#act(led, token, () => this.#claim(led, token, lost));
   }
 
   /** Names the code that a task needs for its next run or for its end, if this node lacks it. */
@@ -440,9 +450,9 @@ export class TaskDriver {
 
   /**
    * Queues an action for a task, which has at most one at a time. Afterwards the task's records are
-   * checked again.
+   * checked again, unless the action has just done so.
    */
-  #act(led: EntityWithTasks, token: string, action: () => Promise<void>): void {
+  #act(led: EntityWithTasks, token: string, action: () => Promise<"checked" | void>): void {
     const { scheduler, platform } = this.#runtime;
     const busy = `${led.name} ${token}`;
     const free = (): void => {
@@ -453,9 +463,9 @@ export class TaskDriver {
     this.#busy.add(busy);
     const attempt = async (): Promise<void> => {
       try {
-        await action();
+        if ((await action()) === "checked") this.#busy.delete(busy);
+        else free();
         led.failureCount = 0;
-        free();
       } catch (error) {
         led.failureCount += 1;
         scheduler.after(
@@ -465,6 +475,18 @@ export class TaskDriver {
       }
     };
     this.#actions.add(attempt, led.name, led.failureCount > 0);
+  }
+
+  /** Starts the run of a task that was claimed in the commit of its start (`first-claims.ts`). */
+  async #begin(led: EntityWithTasks, token: string): Promise<"checked" | undefined> {
+    // No commit paces these runs, so a burst of them would otherwise block the node.
+    await new Promise<void>((resolve) => this.#runtime.scheduler.afterPoll(resolve));
+    const { name: entity } = led;
+    if (this.#led.get(entity) !== led || this.#runs.isLeaving) return undefined;
+    const task = StoredTask.find(this.#taskRecordsOf(entity), token);
+    if (task === undefined || !this.#isReady(task)) return undefined;
+    this.#runs.prepare({ entity, token, claim: task.get("claim")!.id }, task)();
+    return "checked";
   }
 
   /**
@@ -538,55 +560,5 @@ export class TaskDriver {
       if (task === undefined) draft.taskRecords.remove(token);
       else if (task.isEnding) retire(this.#runtime, draft, task, ofOnEnd);
     });
-  }
-
-  /**
-   * Updates which of an entity's task runs are monitored for heartbeats, and notifies the runs that
-   * have lost their claim on a task.
-   */
-  #watch(led: EntityWithTasks, tasks: readonly StoredTask[]): void {
-    const before = this.#watched.get(led);
-    const claims = new Map<string, Watched>();
-    for (const task of tasks) {
-      const claim = task.isEnding ? undefined : task.get("claim");
-      if (claim) claims.set(claim.id, before?.get(claim.id) ?? { claim, silentCount: 0 });
-    }
-    for (const [id, { claim }] of before ?? []) {
-      // If this is lost, the next heartbeat tells the run.
-      if (!claims.has(id))
-        this.#runtime.requests
-          .ask(claim.node, nudgeOperation, id, { timeoutMs: requestTimeoutMs })
-          .catch(() => null);
-    }
-    if (claims.size === 0) this.#watched.delete(led);
-    else this.#watched.set(led, claims);
-    this.#countRounds();
-  }
-
-  #countRounds(): void {
-    if (this.#isCounting || this.#watched.size === 0) return;
-    this.#isCounting = true;
-    this.#runtime.scheduler.after(heartbeatMs, () => {
-      this.#isCounting = false;
-      for (const [led, claims] of this.#watched) {
-        for (const watched of claims.values()) {
-          watched.silentCount += 1;
-          if (this.#isLost(watched)) this.#lookSoon(led);
-        }
-      }
-      this.#countRounds();
-    });
-  }
-
-  #isLost({ claim, silentCount, keptUntil = -Infinity }: Watched): boolean {
-    const { self, cluster, clusterNow } = this.#runtime;
-    if (clusterNow() < keptUntil) return false;
-    if (claim.node === self) return !this.#runs.has(claim.id);
-    const member = cluster.members.get(claim.node);
-    const isGone =
-      member !== undefined &&
-      member.boot >= claim.boot &&
-      (member.boot > claim.boot || !isLive(member));
-    return isGone || silentCount > silentRoundsMax;
   }
 }

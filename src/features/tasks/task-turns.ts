@@ -112,12 +112,14 @@ export class TaskTurns {
     return result as T;
   }
 
-  report(report: Report): Promise<Notes | null> {
+  /** @param onEnded runs in the report's turn, if the report has ended its task */
+  report(report: Report, onEnded: (task: StoredTask, draft: Draft) => void): Promise<Notes | null> {
     return this.change(report.entity, report.token, (task, draft) => {
       if (task?.isClaimedBy(report.claim) !== true) return null;
       if (acceptOnce(task, report)) record(task, draft, report, this.#runtime);
-      if (!task.isClaimedBy(report.claim)) return null;
-      return task.notes(report.awaited);
+      if (task.isClaimedBy(report.claim)) return task.notes(report.awaited);
+      if (task.isEnding) onEnded(task, draft);
+      return null;
     });
   }
 

@@ -174,12 +174,16 @@ describe("a task", () => {
   it("does not reopen a step when a report arrives again after later ones", async (t) => {
     const deliver = Reflect.get(TaskTurns.prototype, "report");
     const sent: Report[] = [];
-    t.mock.method(TaskTurns.prototype, "report", async function (this: TaskTurns, report: Report) {
-      const answer = await deliver.call(this, report);
-      sent.unshift(report);
-      for (const repeat of [...sent]) await deliver.call(this, repeat);
-      return answer;
-    });
+    t.mock.method(
+      TaskTurns.prototype,
+      "report",
+      async function (this: TaskTurns, report: Report, onEnded: () => void) {
+        const answer = await deliver.call(this, report, onEnded);
+        sent.unshift(report);
+        for (const repeat of [...sent]) await deliver.call(this, repeat, onEnded);
+        return answer;
+      },
+    );
     const ran: string[] = [];
     await using s = await stage(async (task) => {
       for (const name of ["a", "b", "c"]) await task.step(name, () => ran.push(name));
