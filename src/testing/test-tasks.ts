@@ -54,14 +54,8 @@ export class TestTasks {
       const known = this.of(functionName, key);
       if (known === undefined && tasks.length === 0) return;
       const ends = known?.ends ?? new Map<string, TaskEnd>();
-      for (const [id, { token }] of known?.unfinished ?? []) {
-        const end = this.#unstoredEnds.get(token);
-        if (end === undefined || tasks.some((task) => task.token === token)) continue;
-        this.#unstoredEnds.delete(token);
-        ends.set(id, end);
-      }
+      if (known !== undefined) this.#takeUnstoredEnds(known, tasks);
       for (const task of tasks) {
-        if (task.isEnding) this.#unstoredEnds.delete(task.token);
         if (task.isEnding) ends.set(task.start.id, endOf(task));
         else ends.delete(task.start.id);
       }
@@ -69,6 +63,16 @@ export class TestTasks {
       this.#keys.set(`${functionName}/${key}`, { unfinished, ends });
     });
   };
+
+  /** Notes the ends of the tasks that a commit has removed without showing them as ending. */
+  #takeUnstoredEnds({ unfinished, ends }: KeyTasks, tasks: readonly StoredTask[]): void {
+    for (const [id, { token }] of unfinished) {
+      const end = this.#unstoredEnds.get(token);
+      if (end === undefined || tasks.some((task) => task.token === token)) continue;
+      this.#unstoredEnds.delete(token);
+      if (!ends.has(id)) ends.set(id, end);
+    }
+  }
 
   readonly onUnstoredEnd = (token: string, end: TaskEnd): void => {
     this.#unstoredEnds.set(token, end);

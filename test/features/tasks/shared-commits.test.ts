@@ -123,13 +123,27 @@ describe("the commits of a task", () => {
     t.mock.method(parts.scheduler, "after", (ms: number, run: () => void) => {
       if (!/#beatLater|ClaimWatch\.update/.test(new Error().stack!)) return after(ms, run);
       timers.setCount += 1;
-      return after(ms, () => (timers.firedCount++, run()));
+      return after(ms, () => {
+        timers.firedCount += 1;
+        run();
+      });
     });
     await s.time.settled(s.job().start());
     await s.time.sleep(3 * heartbeatMs);
     assert.deepEqual(timers, { setCount: 2, firedCount: 0 });
     const ours = asks.mock.calls.filter((call) => call.arguments[1].startsWith("(task-"));
     assert.deepEqual(new Set(ours.map((call) => call.arguments[0])), new Set([identity.id]));
+  });
+
+  it("need no report between two calls, which would ask a busy partition for a sync", async (t) => {
+    const s = await stage(functionsWith(twoCalls));
+    const asks = t.mock.method(s.primary().parts.requests, "ask");
+    await s.time.settled(s.job().start());
+    await s.time.sleep(200);
+    const asked = asks.mock.calls.map(
+      (call) => /^\(task-(report|call)/.exec(call.arguments[1])?.[1],
+    );
+    assert.deepEqual(asked.filter(Boolean), ["report", "call", "call", "report"]);
   });
 
   it("still give a test cluster the result", async () => {
