@@ -9,6 +9,7 @@ import { startNode } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { functionsOf, killedWork, nodeOptions } from "../node/data-folders/reruns/functions.ts";
+import * as staged from "../node/data-folders/task-stages/functions.ts";
 
 /** Opens a sample a minute after it was written, because its records expire. */
 async function open(t: TestContext, version: string) {
@@ -41,6 +42,25 @@ for (const version of ["0.7.0", "0.8.0"]) {
     assert.deepEqual(charges, before.charges);
   });
 }
+
+test("the tasks that 0.7.0 has left pending, running and ending finish once", async (t) => {
+  const dataDir = await mkdtemp(path.join(tmpdir(), "reruns-"));
+  const sample = path.join(import.meta.dirname, "../node/data-folders/task-stages/0.7.0");
+  await cp(sample, dataDir, { recursive: true });
+  const attempts: string[] = [];
+  const functions = staged.functionsOf(main, (key, attempt) => attempts.push(`${key} ${attempt}`));
+  const node = await startNode({ ...staged.nodeOptions, functions, dataDir });
+  t.after(async () => {
+    await node[Symbol.asyncDispose]();
+    await rm(dataDir, { recursive: true });
+  });
+  for (const stage of staged.stages) {
+    const job = node.get("job", stage);
+    await until(`${stage} is gone`, patienceMs, async () => (await job.status()) === undefined);
+    assert.equal(await job.added(), 1, stage);
+  }
+  assert.deepEqual(attempts.sort(), ["pending 1", "running 2"]);
+});
 
 test("a failed send of 0.8.0 is retried without its fee, and with the debit that it had refunded", async (t) => {
   const { node, entries } = await open(t, "0.8.0");
