@@ -369,7 +369,7 @@ export class Entity implements EntityParts {
 
   /** Whether the entity is a placeholder for a key that a restore or an import has yet to fill. */
   get isReserved(): boolean {
-    return this.contents.get(reservedField) !== undefined;
+    return this.contents.getHidden(reservedField) !== undefined;
   }
 
   /** Whether the entity was deleted and has not been written since. */
@@ -397,7 +397,7 @@ export class Entity implements EntityParts {
     if (this.dead || this.hasTasks || this.hasFailedTasks || this.hasFailedSends) return false;
     if (this.outbox.count > 0 || this.feedIfAny !== undefined) return false;
     if (this.expireAt !== undefined || this.isReserved) return false;
-    return this.contents.get(timersField) === undefined && this.mayBePacked;
+    return this.contents.getHidden(timersField) === undefined && this.mayBePacked;
   }
 
   /** Whether the entity is the result of a single commit. */
@@ -483,7 +483,7 @@ export class Entity implements EntityParts {
    * `undefined` that no expiry was set.
    */
   get expireAt(): number | undefined {
-    const cell = asCell(this.contents.get(expiryField));
+    const cell = asCell(this.contents.getHidden(expiryField));
     return cell && expireAtIn(cell);
   }
 
@@ -500,7 +500,7 @@ export class Entity implements EntityParts {
 
   /** When a commit marked the entity as expired, or 0 if none has. */
   get lapsedAt(): HybridTime {
-    const cell = asCell(this.contents.get(expiryField));
+    const cell = asCell(this.contents.getHidden(expiryField));
     return cell === undefined ? 0 : lapsedAtIn(cell);
   }
 
@@ -509,22 +509,22 @@ export class Entity implements EntityParts {
    * stored. Returns `undefined` if the entity never expires or is already marked as expired.
    */
   expiryTimer(operation: string): EntityTimer | undefined {
-    const cell = asCell(this.contents.get(expiryField));
+    const cell = asCell(this.contents.getHidden(expiryField));
     return cell && expiryTimerIn(cell, operation);
   }
 
   /** The entity's pending timers, earliest first. Each access iterates over all of them. */
   get timers(): readonly EntityTimer[] {
-    return timersIn(this.contents.get(timersField));
+    return timersIn(this.contents.getHidden(timersField));
   }
 
   /** Whether the entity has any task records. */
   get hasTasks(): boolean {
-    return this.contents.get(taskRecordsField) !== undefined;
+    return this.contents.getHidden(taskRecordsField) !== undefined;
   }
 
   get hasFailedTasks(): boolean {
-    return this.contents.get(failedTasksField) !== undefined;
+    return this.contents.getHidden(failedTasksField) !== undefined;
   }
 
   get hasFailedSends(): boolean {

@@ -57,7 +57,7 @@ export function checkClaimCount(count: number): void {
 
 /** The claims that an entity stores, even if it has expired. */
 export function claimsIn({ contents }: Entity): Claims {
-  const cells = [...(asDict(contents.get(claimsField))?.children ?? [])];
+  const cells = [...(asDict(contents.getHidden(claimsField))?.children ?? [])];
   return Object.fromEntries(
     cells.map(([id, cell]) => [id, winner(asCell(cell)!).value as unknown as Claim]),
   );
@@ -72,7 +72,7 @@ export function claimsAtStake(entity: Entity): Claims {
 }
 
 export function hasClaims({ contents }: Entity): boolean {
-  return contents.get(claimsField) !== undefined;
+  return contents.getHidden(claimsField) !== undefined;
 }
 
 export function plainClaimsOf(entity: Entity): PlainClaims {

@@ -18,7 +18,7 @@ import {
   unlessEmpty,
   type StateNode,
 } from "./dict-node.ts";
-import { isTableField, leafOf } from "./field-tag.ts";
+import { isHiddenField, isTableField, leafOf } from "./field-tag.ts";
 import type { AddOperation, Path } from "../operation.ts";
 import { newToken, noToken, type CopyOnWriteToken } from "./copy-on-write.ts";
 import { foldNode } from "./retirement.ts";
@@ -26,14 +26,14 @@ import type { Removal } from "./seen.ts";
 import { TableNode } from "../tables/table-node.ts";
 
 const prefetchedFieldsMax = 8;
+/** The bits of `Contents.#uncommon`. */
+const hasHidden = 1;
+const hasTables = 2;
 
 export class Contents {
   /**
    * The key of the first field, which is usually the only one and is stored inline. Further fields
    * go into a flat array, because a `Map` would take more memory than most entities.
-   *
-   * If there are hidden fields, one of them is the first. Every call looks for a dozen of them, such
-   * as timers and tasks, and a key that has none then needs no search.
    */
   #field: string | undefined = undefined;
   #node: StateNode | undefined = undefined;
@@ -44,6 +44,11 @@ export class Contents {
    */
   #token: CopyOnWriteToken = noToken;
   #bytes = 0;
+  /**
+   * Whether there are hidden fields or tables. Every call looks for them a dozen times, and a key
+   * that has none then needs no search.
+   */
+  #uncommon = 0;
 
   /** @param bytes the fields' `bytes` if known. Counting them decodes every value. */
   static of(fields: readonly (readonly [string, StateNode])[], bytes?: number): Contents {
@@ -72,6 +77,7 @@ export class Contents {
   }
 
   #sumOfTables(measure: "bytes" | "unreadBytes"): number {
+    if ((this.#uncommon & hasTables) === 0) return 0;
     let bytes = this.#node?.type === "table" ? this.#node[measure] : 0;
     if (this.#more === undefined) return bytes;
     // Entities share the keys of their fields, whereas each node would have to be fetched from memory.
@@ -101,11 +107,16 @@ export class Contents {
   get(field: string): StateNode | undefined {
     if (this.#field === field) return this.#node;
     const more = this.#more;
-    if (more === undefined || (isHidden(field) && !isHidden(this.#field!))) return undefined;
+    if (more === undefined) return undefined;
     for (let index = 0; index < more.length; index += 2) {
       if (more[index] === field) return more[index + 1] as StateNode;
     }
     return undefined;
+  }
+
+  /** Like `get`, for a hidden field. */
+  getHidden(field: string): StateNode | undefined {
+    return (this.#uncommon & hasHidden) === 0 ? undefined : this.get(field);
   }
 
   /**
@@ -144,6 +155,7 @@ export class Contents {
     copy.#node = this.#node;
     copy.#more = this.#more?.slice();
     copy.#bytes = this.#bytes;
+    copy.#uncommon = this.#uncommon;
     this.#token = noToken;
     return copy;
   }
@@ -231,6 +243,7 @@ export class Contents {
     this.#node = merged.#node;
     this.#more = merged.#more;
     this.#bytes = merged.#bytes;
+    this.#uncommon = merged.#uncommon;
     // Nodes taken from `other` keep its token, so `other` must give that token up.
     other.#token = noToken;
   }
@@ -254,21 +267,22 @@ export class Contents {
   }
 
   #set(field: string, node: StateNode): void {
-    if (this.#field === undefined || this.#field === field) {
-      this.#field = field;
+    if (this.#field === field) {
       this.#node = node;
-      return;
-    }
-    if (isHidden(field) && !isHidden(this.#field)) {
-      const [firstField, firstNode] = [this.#field, this.#node!];
-      this.#field = field;
-      this.#node = node;
-      this.#more = this.#more?.toSpliced(0, 0, firstField, firstNode) ?? [firstField, firstNode];
       return;
     }
     const at = this.#more?.indexOf(field) ?? -1;
     if (at >= 0) this.#more![at + 1] = node;
-    else if (this.#more !== undefined) this.#more.push(field, node);
+    else this.#append(field, node);
+  }
+
+  #append(field: string, node: StateNode): void {
+    if (isHiddenField(field)) this.#uncommon |= hasHidden;
+    if (isTableField(field)) this.#uncommon |= hasTables;
+    if (this.#field === undefined) {
+      this.#field = field;
+      this.#node = node;
+    } else if (this.#more !== undefined) this.#more.push(field, node);
     // A literal has room for exactly two items; `push` would reserve room for 17.
     else this.#more = [field, node];
   }
@@ -278,7 +292,8 @@ export class Contents {
     this.#field = undefined;
     this.#node = undefined;
     this.#more = undefined;
-    for (const [key, node] of entries) this.#set(key, node);
+    this.#uncommon = 0;
+    for (const [key, node] of entries) this.#append(key, node);
   }
 
   /**
@@ -330,9 +345,4 @@ export class Contents {
     if (this.#token === noToken) this.#token = newToken();
     return this.#token;
   }
-}
-
-/** Whether a field belongs to a feature. Its key then has no name behind the slash. */
-function isHidden(field: string): boolean {
-  return field.charCodeAt(field.length - 1) === 0x2f;
 }

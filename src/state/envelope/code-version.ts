@@ -43,7 +43,7 @@ const versionPath = [versionField];
  * @param reader the writer id of the asking turn, if any
  */
 export function versionOf({ contents, context }: Stamped, reader: WriterId = 0): number {
-  return versionIn(asCell(contents.get(versionField)), context, reader);
+  return versionIn(asCell(contents.getHidden(versionField)), context, reader);
 }
 
 /** Like `versionOf`, given the content of the hidden version field. */
@@ -71,13 +71,13 @@ export function exactVersionIn(stamp: Value | undefined): number | undefined {
 }
 
 export function hasExactStamp({ contents }: Stamped): boolean {
-  const entries = entriesOf(asCell(contents.get(versionField)));
+  const entries = entriesOf(asCell(contents.getHidden(versionField)));
   return entries.length > 0 && entries.every(({ value }) => exactVersionIn(value) !== undefined);
 }
 
 /** The operation that replaces the stamps of `entity`, which is omitted in a new generation. */
 export function stamping(value: Value, writer: WriterId, entity?: Stamped): WriteOperation {
-  const seen = seenInCell(asCell(entity?.contents.get(versionField)), writer);
+  const seen = seenInCell(asCell(entity?.contents.getHidden(versionField)), writer);
   return { type: "write", path: versionPath, seen, value };
 }
 
