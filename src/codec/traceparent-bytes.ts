@@ -1,6 +1,10 @@
-/** The binary form of a W3C `traceparent`. */
+/**
+ * The binary form of a W3C `traceparent`. All sends of a turn have the same one, so each direction
+ * keeps its last result.
+ */
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
+import { sameBytes } from "./same-bytes.ts";
 
 /** 1 byte of version, 16 of trace id, 8 of span id and 1 of flags. */
 export const traceparentBytes = 26;
@@ -14,9 +18,20 @@ const pairsAt = Array.from(template.matchAll(/00/g), ({ index }) => index);
 const characters = Array.from(template, (character) => character.charCodeAt(0));
 const digits = Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
 
+let writtenText = "";
+const writtenBytes = new Uint8Array(traceparentBytes);
+let readText: string | undefined = undefined;
+const readBytes = new Uint8Array(traceparentBytes);
+
 /** Writes a `traceparent` in binary form. It must have passed `isTraceparent`. */
 export function writeTraceparent(to: ByteWriter, traceparent: string): void {
-  for (const at of pairsAt) to.u8((digitAt(traceparent, at) << 4) | digitAt(traceparent, at + 1));
+  if (traceparent !== writtenText) {
+    writtenText = traceparent;
+    let index = 0;
+    for (const at of pairsAt)
+      writtenBytes[index++] = (digitAt(traceparent, at) << 4) | digitAt(traceparent, at + 1);
+  }
+  to.raw(writtenBytes);
 }
 
 /**
@@ -25,20 +40,23 @@ export function writeTraceparent(to: ByteWriter, traceparent: string): void {
  * @throws MalformedBytes if it is truncated
  */
 export function readTraceparent(from: ByteReader): string | undefined {
-  const version = readPairs(from, 0, 1);
-  const traceId = readPairs(from, 1, 17);
-  const spanId = readPairs(from, 17, 25);
-  readPairs(from, 25, traceparentBytes);
+  const bytes = from.raw(traceparentBytes);
+  if (sameBytes(bytes, readBytes)) return readText;
+  readBytes.set(bytes);
+  const version = spell(0, 1);
+  const traceId = spell(1, 17);
+  const spanId = spell(17, 25);
+  spell(25, traceparentBytes);
   const isValid = version === 0 && traceId !== 0 && spanId !== 0;
-  return isValid ? String.fromCharCode(...characters) : undefined;
+  return (readText = isValid ? String.fromCharCode(...characters) : undefined);
 }
 
-/** Reads the bytes from `start` up to `end` into `characters`. Returns 0 only if all of them are 0. */
-function readPairs(from: ByteReader, start: number, end: number): number {
+/** Spells `readBytes` from `start` up to `end` in `characters`. Returns 0 only if all of them are 0. */
+function spell(start: number, end: number): number {
   let bits = 0;
   for (let index = start; index < end; index += 1) {
     const at = pairsAt[index]!;
-    const byte = from.u8();
+    const byte = readBytes[index]!;
     characters[at] = digits[byte >> 4]!;
     characters[at + 1] = digits[byte & 15]!;
     bits |= byte;

@@ -40,3 +40,14 @@ test("another version and ids of zeros are read as no trace, and only too few by
     reader.finish();
   }
 });
+
+test("trace contexts that repeat, alternate or differ in one digit keep their own bytes", () => {
+  const other = `${traceparent.slice(0, -1)}b`;
+  const sent = [traceparent, traceparent, other, traceparent, other, other];
+  const writer = new ByteWriter();
+  for (const text of sent) writeTraceparent(writer, text);
+  writer.raw(new Uint8Array(traceparentBytes));
+  writeTraceparent(writer, other);
+  const reader = new ByteReader(writer.take());
+  for (const text of [...sent, undefined, other]) assert.equal(readTraceparent(reader), text);
+});
