@@ -31,10 +31,11 @@ export class EncodedWrite implements WriteOperation {
     const end = value.length;
     if (end < encodedBytesMin) return undefined;
     if (isTableField(path[0]!) || isText(value[0]!)) return undefined;
-    const scan: Scan = { source: value, at: 0, bytes: 0 };
-    if (!scanValue(scan, 0) || scan.at !== end) return undefined;
+    const scan: Scan = { source: value, at: 0 };
+    const bytes = scanValue(scan, 0);
+    if (Number.isNaN(bytes) || scan.at !== end) return undefined;
     const source = new Uint8Array(value);
-    return new EncodedWrite(path, seen, { source, start: 0, end, bytes: scan.bytes });
+    return new EncodedWrite(path, seen, { source, start: 0, end, bytes });
   }
 
   get value(): Value {
@@ -45,58 +46,60 @@ export class EncodedWrite implements WriteOperation {
 interface Scan {
   readonly source: Uint8Array;
   at: number;
-  /** The `valueBytes` of what has been passed. Every copy of an entity must count the same. */
-  bytes: number;
 }
 
 /**
- * Passes one value in MessagePack. Returns false for damage, and for what is left to the decoder:
- * bytes, huge containers, and strings that are long or not ASCII.
+ * Passes one value in MessagePack and returns its `valueBytes`, which every copy of an entity must
+ * count the same. Returns `NaN` for damage, and for what is left to the decoder: bytes, huge
+ * containers, and strings that are long or not ASCII. A truncated value may instead leave `scan.at`
+ * beyond the end, which the next value or the caller notices.
  */
-function scanValue(scan: Scan, depth: number): boolean {
-  if (scan.at >= scan.source.length) return false;
+function scanValue(scan: Scan, depth: number): number {
+  if (scan.at >= scan.source.length) return NaN;
   const token = scan.source[scan.at++]!;
-  if (token < 0x80 || token >= 0xe0) return pass(scan, 0, numberBytes);
+  if (token < 0x80 || token >= 0xe0) return numberBytes;
   if (token < 0xa0) return scanParts(scan, token & 0x0f, token < 0x90, depth);
-  if (token < 0xc0) return scanText(scan, token & 0x1f);
-  if (token === 0xc0 || token === 0xc2 || token === 0xc3) return pass(scan, 0, 1);
-  return scanLong(scan, token, depth);
+  if (token === 0xc0 || token === 0xc2 || token === 0xc3) return 1;
+  return token < 0xc0 || token === 0xd9 ? scanText(scan, token) : scanLong(scan, token, depth);
 }
 
-function scanLong(scan: Scan, token: number, depth: number): boolean {
-  const first = scan.source[scan.at] ?? 0;
-  const firstTwo = first * 256 + (scan.source[scan.at + 1] ?? 0);
-  if (token >= 0xcc && token <= 0xd3) return pass(scan, 1 << (token & 3), numberBytes);
-  // A float whose exponent has all bits set is not finite.
-  if (token === 0xcb) return (firstTwo & 0x7ff0) !== 0x7ff0 && pass(scan, 8, numberBytes);
-  if (token === 0xd9) return pass(scan, 1, 0) && scanText(scan, first);
-  if (token !== 0xdc && token !== 0xde) return false;
-  return pass(scan, 2, 0) && scanParts(scan, firstTwo, token === 0xde, depth);
-}
-
-function scanParts(scan: Scan, count: number, hasKeys: boolean, depth: number): boolean {
-  if (depth >= maxValueDepth) return false;
-  for (let left = count; left > 0; left -= 1) {
-    if (hasKeys && !(isText(scan.source[scan.at] ?? 0) && scanValue(scan, depth))) return false;
-    if (!scanValue(scan, depth + 1)) return false;
+function scanLong(scan: Scan, token: number, depth: number): number {
+  const { source, at } = scan;
+  if (token >= 0xcc && token <= 0xd3) {
+    scan.at += 1 << (token & 3);
+    return numberBytes;
   }
-  return pass(scan, 0, headBytes);
+  const firstTwo = (source[at] ?? 0) * 256 + (source[at + 1] ?? 0);
+  if (token === 0xcb) {
+    scan.at += 8;
+    // A float whose exponent has all bits set is not finite.
+    return (firstTwo & 0x7ff0) === 0x7ff0 ? NaN : numberBytes;
+  }
+  scan.at += 2;
+  return token === 0xdc || token === 0xde ? scanParts(scan, firstTwo, token === 0xde, depth) : NaN;
 }
 
-function scanText(scan: Scan, length: number): boolean {
-  const { source, at: start } = scan;
-  if (!pass(scan, length, headBytes + length)) return false;
-  for (let at = start; at < start + length; at += 1) if (source[at]! >= 0x80) return false;
-  return true;
+function scanParts(scan: Scan, count: number, hasKeys: boolean, depth: number): number {
+  if (depth >= maxValueDepth) return NaN;
+  let bytes = headBytes;
+  for (let left = count; left > 0 && !Number.isNaN(bytes); left -= 1) {
+    if (hasKeys) bytes += scanText(scan, scan.source[scan.at++] ?? 0);
+    bytes += scanValue(scan, depth + 1);
+  }
+  return bytes;
+}
+
+/** Passes the string that `token` begins. Returns `NaN` for any other token. */
+function scanText(scan: Scan, token: number): number {
+  const { source } = scan;
+  if (token !== 0xd9 && (token & 0xe0) !== 0xa0) return NaN;
+  const length = token === 0xd9 ? (source[scan.at++] ?? 0) : token & 0x1f;
+  const start = scan.at;
+  scan.at += length;
+  for (let at = start; at < start + length; at += 1) if (source[at]! >= 0x80) return NaN;
+  return headBytes + length;
 }
 
 function isText(token: number): boolean {
   return (token & 0xe0) === 0xa0 || token === 0xd9;
-}
-
-/** Passes `length` bytes that count as `bytes`, and returns whether they exist. */
-function pass(scan: Scan, length: number, bytes: number): boolean {
-  scan.at += length;
-  scan.bytes += bytes;
-  return scan.at <= scan.source.length;
 }
