@@ -2,8 +2,6 @@ import { murmur3, murmur3Twice } from "./murmur3.ts";
 
 const highSeed = 0x9747b28c;
 const lowSeed = 0;
-/** From this many bytes on, one pass for both seeds is worth its set-up. */
-const onePassBytesMin = 128;
 
 /**
  * A 53-bit hash for digests and table ids, the widest that fits in a number, made of two runs of
@@ -11,9 +9,9 @@ const onePassBytesMin = 128;
  * 10^15. Not safe against deliberate collisions.
  */
 export function hash53(input: string | Uint8Array): number {
-  if (typeof input === "string" || input.length < onePassBytesMin)
-    return joined(murmur3(input, highSeed), murmur3(input, lowSeed));
-  return joined(...murmur3Twice(input, highSeed, lowSeed));
+  if (typeof input === "string") return joined(murmur3(input, highSeed), murmur3(input, lowSeed));
+  const both = murmur3Twice(input, highSeed, lowSeed);
+  return joined(both[0], both[1]);
 }
 
 function joined(high: number, low: number): number {

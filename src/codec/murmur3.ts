@@ -24,7 +24,7 @@ export function murmur3Pair(first: string, second: string, seed: number): number
     const c = unitAt(first, second, split, at + 2);
     const d = unitAt(first, second, split, at + 3);
     seen |= a | b | c | d;
-    hash = mix(hash, a | (b << 8) | (c << 16) | (d << 24));
+    hash = stir(hash, scramble(a | (b << 8) | (c << 16) | (d << 24)));
   }
   let tail = 0;
   for (let at = length - 1; at >= blocks; at -= 1) {
@@ -55,7 +55,7 @@ function hashString(text: string, seed: number): number {
     if (unit > 0x7f) return hashBytes(textEncoder.encode(text), seed);
     block |= unit << (8 * (at & 3));
     if ((at & 3) < 3) continue;
-    hash = mix(hash, block);
+    hash = stir(hash, scramble(block));
     block = 0;
   }
   return finish(hash ^ scramble(block), length);
@@ -68,7 +68,7 @@ function hashBytes(bytes: Uint8Array, seed: number): number {
   let at = 0;
   for (; at < blocks; at += 4) {
     const low = bytes[at]! | (bytes[at + 1]! << 8);
-    hash = mix(hash, low | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24));
+    hash = stir(hash, scramble(low | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)));
   }
   let tail = 0;
   if (length - at === 3) tail = bytes[at + 2]! << 16;
@@ -77,31 +77,46 @@ function hashBytes(bytes: Uint8Array, seed: number): number {
   return finish(hash, length);
 }
 
+/** From this many bytes on, reading whole blocks is worth creating a view. */
+const viewBytesMin = 128;
+
 /** `murmur3` of the same bytes with two seeds, in one pass. */
 export function murmur3Twice(bytes: Uint8Array, seedA: number, seedB: number): [number, number] {
   const { length } = bytes;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, length);
+  const view =
+    length < viewBytesMin ? undefined : new DataView(bytes.buffer, bytes.byteOffset, length);
   const blocks = length & ~3;
   let a = seedA | 0;
   let b = seedB | 0;
   for (let at = 0; at < blocks; at += 4) {
-    const block = view.getInt32(at, true);
-    a = mix(a, block);
-    b = mix(b, block);
+    const block = scramble(
+      view?.getInt32(at, true) ??
+        bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24),
+    );
+    a = stir(a, block);
+    b = stir(b, block);
   }
   let tail = 0;
   for (let at = length - 1; at >= blocks; at -= 1) tail = (tail << 8) | bytes[at]!;
-  return [finish(a ^ scramble(tail), length), finish(b ^ scramble(tail), length)];
+  const last = scramble(tail);
+  return [finish(a ^ last, length), finish(b ^ last, length)];
 }
 
-function scramble(block: number): number {
+/** The first half of a round. It does not depend on the seed, so several hashes can share it. */
+export function scramble(block: number): number {
   const product = Math.imul(block, 0xcc9e2d51);
   return Math.imul((product << 15) | (product >>> 17), 0x1b873593);
 }
 
-export function mix(hash: number, block: number): number {
-  const mixed = hash ^ scramble(block);
+/** The second half of a round, for a block that `scramble` has returned. */
+export function stir(hash: number, scrambled: number): number {
+  const mixed = hash ^ scrambled;
   return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
+}
+
+/** One whole round. */
+export function mix(hash: number, block: number): number {
+  return stir(hash, scramble(block));
 }
 
 /** The finalizer (`fmix32`): each input bit affects all output bits. */

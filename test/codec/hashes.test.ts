@@ -3,6 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { hash53 } from "../../src/codec/hash53.ts";
 import { murmur3 } from "../../src/codec/murmur3.ts";
+import { entityDigest } from "../../src/state/encoding/digest.ts";
 import { anyText } from "./values.ts";
 
 test("murmur3 agrees with the published vectors of MurmurHash3_x86_32", () => {
@@ -56,4 +57,20 @@ test("hash53 fills 53 bits and no more, and stays what it is", () => {
   }
   assert.equal(seen.size, 20_000);
   assert.ok(high > 9_000 && high < 11_000);
+});
+
+test("bytes of every length hash as two runs of murmur3", () => {
+  for (let length = 0; length < 140; length += 1) {
+    const bytes = Uint8Array.from({ length: length + 1 }, (_, at) => 251 * at + length).subarray(1);
+    assert.equal(
+      hash53(bytes),
+      (murmur3(bytes, 0x9747b28c) & 0x1fffff) * 2 ** 32 + murmur3(bytes, 0),
+    );
+  }
+});
+
+test("entities have the digests that 0.7.0 computes", () => {
+  assert.equal(entityDigest("a/b", 0, []), 2946641972423246);
+  assert.equal(entityDigest("cart/é", 4, [2 ** 52 + 5, 7]), 3723326305853239);
+  assert.equal(entityDigest("cart/1", 3, [9, 1, 2 ** 40, 2 ** 33], 2 ** 50 + 1), 3108734138925101);
 });

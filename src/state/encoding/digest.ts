@@ -3,7 +3,7 @@
  * Two copies with equal digests hold the same commits, deletes included, and so the same state.
  */
 import { hash53 } from "../../codec/hash53.ts";
-import { finish, mix as step } from "../../codec/murmur3.ts";
+import { finish, scramble, stir } from "../../codec/murmur3.ts";
 
 const low32 = 2 ** 32;
 
@@ -21,20 +21,14 @@ export function entityDigest(
   const seed = hash53(name);
   let high = Math.floor(seed / low32);
   let low = seed >>> 0;
-  high = mix(high, incarnation);
-  low = mix(low ^ 0x5bd1e995, incarnation);
-  for (let index = 0; index < pairs.length; index += 1) {
-    high = mix(high, pairs[index]!);
-    low = mix(low ^ high, pairs[index]!);
-  }
-  if (past > 0) {
-    high = mix(high, past);
-    low = mix(low ^ high, past);
+  const numbers = [incarnation, ...pairs];
+  if (past > 0) numbers.push(past);
+  for (let index = 0; index < numbers.length; index += 1) {
+    // Each number takes one murmur3 round for its low bits, and one for its high bits.
+    const lowBits = scramble(numbers[index]! >>> 0);
+    const highBits = scramble(Math.floor(numbers[index]! / low32));
+    high = stir(stir(high, lowBits), highBits);
+    low = stir(stir(low ^ (index === 0 ? 0x5bd1e995 : high), lowBits), highBits);
   }
   return (finish(high, 0) & 0x1fffff) * low32 + finish(low, 0);
-}
-
-/** Mixes a 53-bit number into `hash`, with one murmur3 round each for its low and high bits. */
-function mix(hash: number, value: number): number {
-  return step(step(hash, value >>> 0), Math.floor(value / low32));
 }
