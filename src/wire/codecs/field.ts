@@ -1,7 +1,7 @@
 /**
  * Codecs built from small pieces. One description serves both directions, so that writing and
  * reading cannot diverge, and the types require a description for every field. Codecs on the hot
- * path are written by hand instead (`call-codec.ts`, and commits in `replication-fields.ts`).
+ * path are written by hand instead (`call-codec.ts`, and batches and commits in `replication-fields.ts`).
  */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";

@@ -13,7 +13,7 @@ import { bool, list, name, oneOf, varint } from "./field.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
 import { sharedLayouts, tableOf, type Layouts } from "./message-codecs.ts";
-import { replicationField } from "./replication-fields.ts";
+import { readReplication, writeReplication } from "./replication-fields.ts";
 import { functionsFields } from "./table-fields.ts";
 
 const livesMax = 65_536;
@@ -34,7 +34,7 @@ export const nodeCodecs = tableOf({
   },
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },
-  replication: { from: name, to: name, message: replicationField },
+  replication: { write: writeReplication, read: readReplication },
   functions: functionsFields,
 } satisfies Layouts);
 

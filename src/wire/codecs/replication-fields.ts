@@ -18,7 +18,10 @@ import {
   union,
   varint,
   type Field,
+  type Incoming,
+  type Outgoing,
 } from "./field.ts";
+import type { Message } from "../messages.ts";
 import type {
   Commit,
   CommitKind,
@@ -31,7 +34,6 @@ import type {
   Owners,
   PartitionMessage,
   PreviousOwners,
-  Receipt,
   ReplicationMessage,
   Standing,
   StreamPosition,
@@ -269,11 +271,6 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
 });
 
 const except = list(varint, itemsMax);
-/** Read into a literal, whose hidden type outlasts a pause (`node/specimens.ts`). */
-const receipt: Field<Receipt> = {
-  ...struct<Receipt>({ batch: varint, except }),
-  read: (from) => ({ batch: from.bytes.varint(), except: except.read(from) }),
-};
 
 const entry: Field<ReplicationMessage["entries"][number]> = {
   bytesMin: 2,
@@ -284,8 +281,33 @@ const entry: Field<ReplicationMessage["entries"][number]> = {
   read: (from) => ({ partition: from.bytes.varint(), message: partitionMessage.read(from) }),
 };
 
-export const replicationField: Field<ReplicationMessage> = struct<ReplicationMessage>({
-  entries: list(entry, itemsMax),
-  batch: { absent: optional(varint) },
-  receipt: { absent: optional(receipt) },
-});
+const entries = list(entry, itemsMax);
+
+type Addressed = Extract<Message, { readonly type: "replication" }>;
+
+/** Writes a batch of replication messages. It is written by hand, as every commit takes four. */
+export function writeReplication(to: Outgoing, addressed: Addressed): void {
+  const { bytes, names } = to;
+  const { batch, receipt } = addressed.message;
+  names.write(bytes, addressed.from);
+  names.write(bytes, addressed.to);
+  entries.write(to, addressed.message.entries);
+  bool.write(to, batch !== undefined);
+  if (batch !== undefined) bytes.varint(batch);
+  bool.write(to, receipt !== undefined);
+  if (receipt === undefined) return;
+  bytes.varint(receipt.batch);
+  except.write(to, receipt.except);
+}
+
+export function readReplication(from: Incoming): Addressed {
+  const { bytes, names } = from;
+  const sender = names.read(bytes);
+  const receiver = names.read(bytes);
+  const message: Writable<ReplicationMessage> = { entries: entries.read(from) };
+  if (bool.read(from)) message.batch = bytes.varint();
+  if (bool.read(from)) message.receipt = { batch: bytes.varint(), except: except.read(from) };
+  return { type: "replication", from: sender, to: receiver, message };
+}
+
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
