@@ -161,7 +161,7 @@ export function oneOf<T extends string>(values: readonly T[]): Field<T> {
     bytesMin: 1,
     write(to, value) {
       const index = values.indexOf(value);
-      assert(index >= 0, `${value} has no number on the wire`);
+      if (index < 0) assert(false, `${value} has no number on the wire`);
       to.bytes.u8(index);
     },
     read(from) {
@@ -293,7 +293,7 @@ export function union<M extends { readonly type: string }>(variants: Variants<M>
     bytesMin: 1,
     write(to, value) {
       const variant = byType.get(value.type);
-      assert(variant !== undefined, `${value.type} has no number on the wire`);
+      if (variant === undefined) assert(false, `${value.type} has no number on the wire`);
       to.bytes.u8(variant.code);
       variant.field.write(to, value);
     },

@@ -153,7 +153,7 @@ export class LinkEncoder {
       this.#close(message.type, block);
     } else {
       const codec = this.#codecs.byType[message.type];
-      assert(codec !== undefined, `a client cannot send ${message.type}`);
+      if (codec === undefined) assert(false, `a client cannot send ${message.type}`);
       bytes.u8(codec.code);
       const block = bytes.openBlock();
       codec.write(to, message);
