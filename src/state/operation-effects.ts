@@ -47,10 +47,23 @@ export function performCommit(parts: EntityParts, commit: StateCommit): void {
   const { operations } = commit;
   for (let index = 0; index < operations.length; index += 1) {
     const operation = operations[index]!;
-    if (operation.type === "migration") performMigration(parts, commit, operation);
-    else if (!isContentOperation(operation)) performOnEnvelope(parts, commit, operation, index);
-    else if (isApart(operation)) performApart(parts, commit, operation);
-    else if (isCurrent) performOnContents(parts, commit, operation, index);
+    switch (operation.type) {
+      case "write":
+      case "remove":
+        if (isApart(operation)) performApart(parts, commit, operation);
+        else if (isCurrent) performOnContents(parts, commit, operation, index);
+        break;
+      case "add":
+      case "text":
+      case "edits":
+        if (isCurrent) performOnContents(parts, commit, operation, index);
+        break;
+      case "migration":
+        performMigration(parts, commit, operation);
+        break;
+      default:
+        performOnEnvelope(parts, commit, operation, index);
+    }
   }
 }
 
@@ -78,20 +91,12 @@ export function applyDeferred(parts: EntityParts, postponed: Postponed): void {
 type ContentOperation =
   AddOperation | WriteOperation | RemoveOperation | TextOperation | EditsOperation;
 
-function isContentOperation(operation: Operation): operation is ContentOperation {
-  const { type } = operation;
-  return (
-    type === "add" || type === "write" || type === "remove" || type === "text" || type === "edits"
-  );
-}
-
 /** An operation on the feed or the ledger, which are stored apart from the contents. */
 type ApartOperation = (WriteOperation | RemoveOperation) & {
   readonly path: readonly [typeof feedField | typeof ledgerField, ...string[]];
 };
 
-function isApart(operation: ContentOperation): operation is ApartOperation {
-  if (operation.type !== "write" && operation.type !== "remove") return false;
+function isApart(operation: WriteOperation | RemoveOperation): operation is ApartOperation {
   return operation.path[0] === feedField || operation.path[0] === ledgerField;
 }
 
