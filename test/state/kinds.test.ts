@@ -71,6 +71,14 @@ test("a counter sums what all writers added, fractions too", () => {
   assert.equal(merged(a, b).counter, -1.75);
 });
 
+test("a full counter refuses the smallest addition that would overflow it", () => {
+  const [a] = twins((live) => live.counter.add(-Number.MAX_VALUE));
+  turn(a, 1, (live) => live.counter.add(-(2 ** 970 - 2 ** 917)));
+  assert.throws(() => turn(a, 1, (live) => live.counter.add(-(2 ** 970))), {
+    code: "invalid_argument",
+  });
+});
+
 test("a counter stays within the finite numbers", () => {
   const [a, b] = twins((live) => live.counter.add(Number.MAX_VALUE));
   turn(b, 2, (live) => live.counter.add(-1));

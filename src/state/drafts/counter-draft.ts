@@ -10,6 +10,8 @@ import type { OperationList } from "./operation-list.ts";
 
 /** Estimated bytes of a counter without its key. */
 const counterGrowth = 24;
+/** Adding less than this to any finite number gives a finite number. */
+const harmlessMax = 2 ** 970;
 
 export class CounterDraft implements DraftNode {
   readonly place: Place;
@@ -40,7 +42,8 @@ export class CounterDraft implements DraftNode {
     if (!Number.isFinite(by)) {
       throw this.place.refusal(`a counter cannot add ${by}; add finite numbers`);
     }
-    if (!Number.isFinite(added) || !Number.isFinite(counterValue(this.#committed()) + added)) {
+    const mayOverflow = Math.abs(added) >= harmlessMax;
+    if (mayOverflow && !Number.isFinite(counterValue(this.#committed()) + added)) {
       throw this.place.refusal("the sum of a counter would not be finite");
     }
     this.#setAdded(added);
