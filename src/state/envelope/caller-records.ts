@@ -153,7 +153,7 @@ export class CallerRecords implements Settled {
     else this.#records.splice(at, 0, record);
     this.bytes += bytesOfCall(record);
     const isDue = this.#records.length <= fewMax || this.bytes > 2 * this.#keptBytes;
-    if (isDue) this.#keep(() => true);
+    if (isDue) this.expire(-Infinity);
   }
 
   /** Caps the expiry time at `until` for every record whose call number is less than `below`. */
@@ -169,22 +169,21 @@ export class CallerRecords implements Settled {
     }
   }
 
-  /** Drops the records of calls that can no longer be retried at the time `watermark`. */
+  /** Drops the records of calls that are settled, or can no longer be retried at the time `watermark`. */
   expire(watermark: number): void {
-    this.#keep((record) => record.until >= watermark);
+    this.#mark = undefined;
+    this.#records = this.#records.filter((record) => {
+      const isKept = record.until >= watermark && !isSettled(record, this);
+      if (!isKept) this.bytes -= bytesOfCall(record);
+      return isKept;
+    });
+    this.#keptBytes = this.bytes;
   }
 
   /** Whether `record` is needed, and the caller has no other record or one that is settled. */
   #isReplacedBy(record: CallRecord): boolean {
     if (this.count > 1 || isSettled(record, this)) return false;
     return this.count === 0 || isSettled(this.#records[0]!, this);
-  }
-
-  #keep(isWanted: (record: CallRecord) => boolean): void {
-    this.#mark = undefined;
-    this.#records = this.#records.filter((record) => isWanted(record) && !isSettled(record, this));
-    this.bytes = this.#records.reduce((sum, record) => sum + bytesOfCall(record), 0);
-    this.#keptBytes = this.bytes;
   }
 
   /** The index where the call's record is, or would be. */
