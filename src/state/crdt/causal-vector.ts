@@ -61,7 +61,7 @@ export class CausalVector {
    */
   get(writer: WriterId): number {
     const pairs = this.#pairs;
-    if (pairs === undefined) return this.#isSole(writer) ? this.#sequence : 0;
+    if (pairs === undefined) return this.#sole === writer ? this.#sequence : 0;
     for (let index = 0; index < pairs.length; index += 2) {
       if (pairs[index] === writer) return asInteger(pairs[index + 1]!);
     }
@@ -100,7 +100,7 @@ export class CausalVector {
   advance(writer: WriterId, sequence: number): void {
     if (this.#pairs !== undefined) advanceIn(this.#pairs, writer, sequence);
     else if (this.#sequence === 0) this.#become(writer, sequence);
-    else if (!this.#isSole(writer)) {
+    else if (this.#sole !== writer) {
       this.#pairs = [this.#sole, this.#sequence];
       advanceIn(this.#pairs, writer, sequence);
     } else if (this.#sequence < sequence) this.#sequence = sequence;
@@ -150,10 +150,6 @@ export class CausalVector {
 
   get #sole(): WriterId {
     return joinHalves(this.#writerHigh, this.#writerLow);
-  }
-
-  #isSole(writer: WriterId): boolean {
-    return lowHalf(writer) === this.#writerLow && highHalf(writer) === this.#writerHigh;
   }
 
   #keep(pairs: number[]): void {
