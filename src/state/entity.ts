@@ -334,11 +334,11 @@ export class Entity implements EntityParts {
 
   /** The estimated encoded size of the whole entity. */
   get byteSize(): number {
+    const outbox = this.outboxIfAny;
     const envelope =
       envelopeBytes +
-      this.dedupe.bytes +
-      this.outbox.bytes +
-      this.outbox.parked.bytes +
+      this.retryBytes +
+      (outbox === undefined ? 0 : outbox.bytes + outbox.parked.bytes) +
       (this.feedIfAny?.bytes ?? 0) +
       (this.ledgerIfAny?.bytes ?? 0);
     return envelope + this.contents.bytes + (this.documentsIfAny?.bytes ?? 0);
