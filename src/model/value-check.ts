@@ -52,7 +52,7 @@ export function checkValue(value: unknown, path: string, bounds = valueBounds): 
       break;
     default:
   }
-  return checkAny({ path, bounds, keys: [], containers: [], nodes: 0 }, value);
+  return checkAny({ path, bounds, keys: [], containers: [], nodes: 0, checkedKeys: [] }, value);
 }
 
 /**
@@ -78,6 +78,8 @@ interface Walk {
   readonly keys: (string | number)[];
   readonly containers: object[];
   nodes: number;
+  /** The keys of the last record that passed. The records of a list usually have the same ones. */
+  checkedKeys: readonly string[];
 }
 
 function checkAny(walk: Walk, value: unknown): Value {
@@ -137,7 +139,7 @@ function checkRecord(walk: Walk, record: object): Value {
   for (let index = 0; index < keys.length; index += 1) {
     const key = keys[index]!;
     walk.keys.push(key);
-    checkWellFormed(walk, key);
+    if (key !== walk.checkedKeys[index]) checkWellFormed(walk, key);
     const item = source[key];
     const checked = item === undefined ? undefined : checkAny(walk, item);
     walk.keys.pop();
@@ -146,6 +148,7 @@ function checkRecord(walk: Walk, record: object): Value {
     }
     if (copy !== undefined && checked !== undefined) setProperty(copy, key, checked);
   }
+  walk.checkedKeys = keys;
   return copy ?? (source as Readonly<Record<string, Value>>);
 }
 

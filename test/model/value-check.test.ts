@@ -192,3 +192,12 @@ test("never throws anything but a LatticeError", () => {
     ),
   );
 });
+
+test("half a character in a key is refused, also after records with other keys at that place", () => {
+  const list = [
+    { a: 1, b: 2 },
+    { a: 1, b: 2 },
+    { a: 1, "\ud800": 2 },
+  ];
+  assert.throws(() => checkValue(list, "list"), /list\[2\].*unpaired surrogate/);
+});
