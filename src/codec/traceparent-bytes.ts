@@ -15,13 +15,13 @@ const template = `00-${"0".repeat(32)}-${"0".repeat(16)}-00`;
  * and send carries a trace.
  */
 const pairsAt = Array.from(template.matchAll(/00/g), ({ index }) => index);
-const characters = Array.from(template, (character) => character.charCodeAt(0));
-const digits = Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
+const characters = /* @__PURE__ */ Array.from(template, (character) => character.charCodeAt(0));
+const digits = /* @__PURE__ */ Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
 
 let writtenText = "";
 const writtenBytes = new Uint8Array(traceparentBytes);
 let readText: string | undefined = undefined;
-const readBytes = new Uint8Array(traceparentBytes);
+const readBytes = /* @__PURE__ */ new Uint8Array(traceparentBytes);
 
 /** Writes a `traceparent` in binary form. It must have passed `isTraceparent`. */
 export function writeTraceparent(to: ByteWriter, traceparent: string): void {
