@@ -34,8 +34,7 @@ export function murmur3Pair(first: string, second: string, seed: number): number
   }
   // Outside ASCII, characters and bytes differ.
   if (seen > 0x7f) return murmur3(`${first}\0${second}`, seed);
-  if (length > blocks) hash ^= scramble(tail);
-  return finish(hash, length);
+  return finish(hash ^ scramble(tail), length);
 }
 
 function unitAt(first: string, second: string, split: number, at: number): number {
@@ -65,16 +64,13 @@ function hashBytes(bytes: Uint8Array, seed: number): number {
   const length = bytes.length;
   const blocks = length & ~3;
   let hash = seed | 0;
-  let at = 0;
-  for (; at < blocks; at += 4) {
+  for (let at = 0; at < blocks; at += 4) {
     const low = bytes[at]! | (bytes[at + 1]! << 8);
     hash = stir(hash, scramble(low | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)));
   }
   let tail = 0;
-  if (length - at === 3) tail = bytes[at + 2]! << 16;
-  if (length - at >= 2) tail |= bytes[at + 1]! << 8;
-  if (length - at >= 1) hash ^= scramble(tail | bytes[at]!);
-  return finish(hash, length);
+  for (let at = length - 1; at >= blocks; at -= 1) tail = (tail << 8) | bytes[at]!;
+  return finish(hash ^ scramble(tail), length);
 }
 
 /** From this many bytes on, reading whole blocks is worth creating a view. */
