@@ -139,11 +139,8 @@ export class Outbox {
   }
 
   #removePending(id: SendId): void {
-    const removed = this.get(id);
-    if (removed === undefined) return;
-    this.#pending = this.#pending.without(id);
-    this.#tally(removed, -1);
-    if (this.count === 0) this.#loads = undefined;
+    this.#pending = this.#pending.without(id, (removed) => this.#tally(removed, -1));
+    if (this.#pending.count === 0) this.#loads = undefined;
   }
 
   fail(failed: FailedSend): void {

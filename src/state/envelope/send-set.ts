@@ -40,12 +40,13 @@ export class SendSet<S extends Send = Send> {
 
   /** Returns a set that also has `send`, or this set if it has a send with that id. */
   with(send: S): SendSet<S> {
-    if (this.has(send)) return this;
-    return new SendSet(insert(this.#root, send, rankOf(send)), this.count + 1);
+    const root = insert(this.#root, send, rankOf(send));
+    return root === this.#root ? this : new SendSet(root, this.count + 1);
   }
 
-  without(id: SendId): SendSet<S> {
-    const root = remove(this.#root, id);
+  /** Returns a set that lacks the send with that id. If this set has it, `onRemoved` is given it. */
+  without(id: SendId, onRemoved?: (send: Send) => void): SendSet<S> {
+    const root = remove(this.#root, id, onRemoved);
     if (root === this.#root) return this;
     return root === undefined ? (SendSet.empty as SendSet<S>) : new SendSet(root, this.count - 1);
   }
@@ -115,22 +116,31 @@ function successor(tree: Tree, id: SendId): Send | undefined {
   return successor(tree.left, id) ?? tree.send;
 }
 
+/**
+ * Adds a send. A tree that has its id is returned as it is: that node has the same rank, so the
+ * search reaches it before any lower one.
+ */
 function insert(tree: Tree, send: Send, rank: number): TreeNode {
   if (tree === undefined || rank > tree.rank)
     return { send, rank, left: below(tree, send), right: above(tree, send) };
-  return compareIds(send, tree.send) < 0
+  const order = compareIds(send, tree.send);
+  if (order === 0) return tree;
+  return order < 0
     ? withChildren(tree, insert(tree.left, send, rank), tree.right)
     : withChildren(tree, tree.left, insert(tree.right, send, rank));
 }
 
 /** Removes a send. A tree without it is returned as it is. */
-function remove(node: Tree, id: SendId): Tree {
+function remove(node: Tree, id: SendId, onRemoved?: (send: Send) => void): Tree {
   if (node === undefined) return undefined;
   const order = compareIds(id, node.send);
-  if (order === 0) return join(node.left, node.right);
+  if (order === 0) {
+    onRemoved?.(node.send);
+    return join(node.left, node.right);
+  }
   return order < 0
-    ? withChildren(node, remove(node.left, id), node.right)
-    : withChildren(node, node.left, remove(node.right, id));
+    ? withChildren(node, remove(node.left, id, onRemoved), node.right)
+    : withChildren(node, node.left, remove(node.right, id, onRemoved));
 }
 
 /** Joins two trees. Every id in `low` must be less than every id in `high`. */
