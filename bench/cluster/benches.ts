@@ -10,6 +10,7 @@ import { bucketBench } from "./bucket/bench.ts";
 import { cartsBench } from "./carts/bench.ts";
 import { coldKeysBench } from "./cold-keys/bench.ts";
 import { copiesBench } from "./copies-bench.ts";
+import { everydayBench } from "./everyday/bench.ts";
 import { flightsBench } from "./flights-bench.ts";
 import { flowBench } from "./flow-bench.ts";
 import { bulkBench } from "./bulk/bench.ts";
@@ -465,6 +466,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   storedKeysBench,
   bulkBench,
   idleBench,
+  everydayBench,
   liveListsBench,
   coldKeysBench,
   bucketBench,

@@ -3,6 +3,7 @@ import { atPlaces, type ClusterBench, type Target } from "../lib/cluster-bench.t
 import { closed } from "../lib/load.ts";
 import { callingTimersAgainst, composingAgainst, passingTimeAgainst } from "./composing-bench.ts";
 import { copiesBench, copiesName } from "./copies-bench.ts";
+import { everydayAgainst, everydayBench } from "./everyday/bench.ts";
 import { flightsAgainst } from "./flights-bench.ts";
 import { benchNameOf, scaleOutBench } from "./scale-out/bench.ts";
 import { layoutNames } from "./scale-out/layouts.ts";
@@ -19,6 +20,7 @@ export const comparisons: Readonly<Record<string, (commit: string) => ClusterBen
   "passing-time": passingTimeAgainst,
   "calling-timers": callingTimersAgainst,
   flights: flightsAgainst,
+  [everydayBench.name]: everydayAgainst,
   "sign-in": signInAgainst,
   [coldReadsName]: coldReadsAgainst,
   [copiesName]: copiesBench,

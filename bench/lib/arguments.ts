@@ -2,6 +2,7 @@
 import { parseArgs } from "node:util";
 import { comparisons, usualComparisons } from "../cluster/comparisons.ts";
 import { scaleOutBenches, scaleOutName } from "../cluster/scale-out/bench.ts";
+import { ownRuns } from "../publish/own-runs.ts";
 
 export interface BenchArguments {
   /** Empty: all. */
@@ -49,7 +50,7 @@ The name ${scaleOutName} stands for all benches that begin with it.
                      left out
   --publish          measures for about half an hour, and rewrites the figures of README.md and
                      docs/performance.md; with --smoke, writes copies to .cache/smoke instead.
-                     The figures of ${scaleOutName} have a run of their own: ${scaleOutName} --publish
+                     The figures of ${ownRuns.join(" and ")} have runs of their own: NAME --publish
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once
   --against COMMIT   compares this tree with that commit: ${usualComparisons.join(", ")}. Or name any of
@@ -87,10 +88,10 @@ export function parseBenchArguments(
   );
   const names = namesOf(words, known, values.against !== undefined);
   const { smoke, functions, publish } = values;
-  const otherName = positionals.find((word) => word !== scaleOutName);
+  const otherName = positionals.find((word, index) => index > 0 || !ownRuns.includes(word));
   if (publish && (otherName ?? functions ?? values.against) !== undefined) {
     throw new Error(
-      `--publish takes no name but ${scaleOutName}, so that figures come from one run`,
+      `--publish takes no name but ${ownRuns.join(" or ")}, so that figures come from one run`,
     );
   }
   const measureMs = publish ? publishedMeasureMs : measureMsDefault;

@@ -1,5 +1,8 @@
-/** The open loop of `load.ts`. Calls that are due are made at every turn of the event loop. */
-import { setImmediate as turn } from "node:timers/promises";
+/**
+ * The open loop of `load.ts`. Calls that are due are made at every turn of the event loop. At a low
+ * rate, the loop sleeps between calls, which leaves the processor to the servers.
+ */
+import { setImmediate as turn, setTimeout as pause } from "node:timers/promises";
 import { drawFrom } from "./key-draw.ts";
 import type { Latencies } from "./latencies.ts";
 import type { LoadResult, OpenLoad, Timing } from "./load.ts";
@@ -7,6 +10,8 @@ import type { Caller } from "./subject.ts";
 
 /** More than this under way: the subject cannot keep up, and to go on would only fill memory. */
 const underWayMax = 50_000;
+/** A sleep may last longer than it should, so it ends this long before the next call is due. */
+const earlyMs = 2;
 
 export async function openLoop(
   caller: Caller,
@@ -48,7 +53,8 @@ export async function openLoop(
     if (made - answered > underWayMax) {
       throw new Error(`${load.callsPerS} calls/s are more than it can answer`);
     }
-    await turn();
+    const sleepMs = Math.min(dueAt, endAt) - performance.now() - earlyMs;
+    await (sleepMs >= 1 ? pause(sleepMs) : turn());
   }
   while (answered < made) await turn();
   if (failures.length > 0) throw failures[0];

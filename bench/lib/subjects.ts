@@ -57,6 +57,8 @@ const scaleOut = Object.fromEntries(
 const composing = async (nodeCount: 1 | 3) =>
   (await import("../cluster/composing.ts")).composing(nodeCount);
 
+const everyday = async () => (await import("../cluster/everyday/shop.ts")).shop;
+
 export const isScaleOut = (name: string): boolean => name in scaleOut;
 
 /** How many server processes each has: none where all runs inside the load generator. */
@@ -155,6 +157,9 @@ const subjects = {
   "baseline-composing": [1, () => composing(1), "baseline"],
   "tree-replicated-composing": [3, () => composing(3), "tree"],
   "baseline-replicated-composing": [3, () => composing(3), "baseline"],
+  everyday: [3, everyday],
+  "tree-everyday": [3, everyday, "tree"],
+  "baseline-everyday": [3, everyday, "baseline"],
   "own-functions": [
     1,
     async (file: string) => (await import("../cluster/own-functions.ts")).ownFunctions(file),

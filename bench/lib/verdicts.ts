@@ -89,6 +89,18 @@ export function judgeMedian(
   };
 }
 
+/** Shows the median of repetitions and their spread. With `atMost`, they are ratios, which are judged. */
+export function judgeRepetitions(
+  { name, says, atMost }: Pick<JudgedTarget, "name" | "says"> & { readonly atMost?: number },
+  values: readonly number[],
+): JudgedTarget {
+  return {
+    ...judgeValue({ name, says, limit: atMost }, median(values)),
+    spread: [Math.min(...values), Math.max(...values)],
+    ...(atMost !== undefined && { wanted: `≤ ${number(atMost)} ×` }),
+  };
+}
+
 /** Finds what was measured at a place, in the full or the smoke size. */
 export function cellAt<C extends Cell>([subject, load]: Place, cells: readonly C[]): C | undefined {
   return cells.find(

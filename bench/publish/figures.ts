@@ -1,14 +1,9 @@
 /** The tables of the README and of the page on performance, made from the report of one run. */
 import { cartCalls } from "../cluster/carts/data.ts";
 import { endpoints } from "../cluster/realworld/data.ts";
+import { everydayFigures, labelOf, type EverydayFigure } from "../cluster/everyday/bench.ts";
 import { flowTargets } from "../cluster/flow-bench.ts";
-import {
-  capacity,
-  describeLayout,
-  placeOf,
-  scaleOutName,
-  type Operation,
-} from "../cluster/scale-out/bench.ts";
+import { capacity, describeLayout, placeOf, type Operation } from "../cluster/scale-out/bench.ts";
 import { layoutNames, layouts } from "../cluster/scale-out/layouts.ts";
 import type { Place } from "../lib/cluster-bench.ts";
 import { table } from "../lib/markdown.ts";
@@ -17,6 +12,7 @@ import type { SubjectName } from "../lib/subjects.ts";
 import { memory, origin, time } from "../lib/tables.ts";
 import { cellAt, judge, number } from "../lib/verdicts.ts";
 import { median } from "../lib/statistics.ts";
+import { runOf } from "./own-runs.ts";
 
 type Rows = readonly ClusterRow[];
 
@@ -124,20 +120,20 @@ const works: Record<string, readonly Work[]> = {
   ],
 };
 
-/** The benches of `scale-out` are published by a run of their own. */
-export function isOfScaleOut({ clusters }: Report): boolean {
-  return clusters.every(({ name }) => name.startsWith(scaleOutName));
+/** Returns the name of the run that has made a report. */
+export function runOfReport({ clusters }: Report): string {
+  return runOf(clusters[0]?.name ?? "");
 }
 
 /**
  * Replaces what stands between each `<!-- figures: NAME -->` and the next `<!-- end -->`, unless those
- * figures belong to the other run.
+ * figures belong to another run.
  */
 export function withFigures(page: string, report: Report): string {
   return page.replace(
     /(<!-- figures: (\S+) -->).*?(<!-- end -->)/gs,
     (block, start: string, name: string, end: string) =>
-      name.startsWith(scaleOutName) === isOfScaleOut(report)
+      runOf(name) === runOfReport(report)
         ? [start, figures(name, report), end].join("\n\n")
         : block,
   );
@@ -155,7 +151,8 @@ function figures(name: string, report: Report): string {
   if (name === "flow") return flowTable(rows);
   if (name === "scale-out-mix") return scaleOutTable(rows, "mix");
   if (name === "scale-out-calls") return scaleOutTable(rows, "calls");
-  if (name === "run" || name === "scale-out-run") return describeRun(report);
+  if (name === "everyday") return everydayTable(report);
+  if (/(^|-)run$/.test(name)) return describeRun(report);
   const labels = systems[name];
   if (labels === undefined) throw new Error(`there are no figures called ${name}`);
   return table({
@@ -271,6 +268,20 @@ function scaleOutTable(rows: Rows, operation: Operation): string {
       const { value, spread = [] } = judge(capacity(layout, operation, "cluster"), rows, Infinity);
       const gain = value === undefined ? missing : withRange(value, spread);
       return [...cells, isAlone ? "1 ×" : gain, cluster ? memory(cluster) : ""];
+    }),
+  });
+}
+
+function everydayTable({ clusters }: Report): string {
+  const targets = clusters.flatMap((cluster) => cluster.targets);
+  return table({
+    head: ["", "three nodes", "lowest and highest"],
+    rows: Object.entries(everydayFigures).map(([figure, [what, unit]]) => {
+      const label = labelOf(figure as EverydayFigure);
+      const { value, spread = [] } = targets.find(({ says }) => says === label) ?? {};
+      if (value === undefined) return [what, missing, ""];
+      const range = spread[0] === spread[1] ? "" : spread.map(twoDigits).join(" to ");
+      return [what, `${twoDigits(value)} ${unit}`, range];
     }),
   });
 }

@@ -4,7 +4,7 @@ import path from "node:path";
 import { format, resolveConfig } from "prettier";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import type { Report } from "../lib/report.ts";
-import { isOfScaleOut, withFigures } from "./figures.ts";
+import { runOfReport, withFigures } from "./figures.ts";
 
 export const pages = ["README.md", "docs/performance.md"];
 
@@ -14,7 +14,7 @@ export async function publish(
   { smoke }: { readonly smoke: boolean },
 ): Promise<void> {
   const root = smoke ? path.join(repositoryRoot, ".cache", "smoke") : repositoryRoot;
-  const results = isOfScaleOut(report) ? "scale-out.json" : "published.json";
+  const results = `${runOfReport(report)}.json`;
   await write(path.join(root, "bench/results", results), JSON.stringify(report));
   for (const page of pages) {
     const text = readFileSync(path.join(repositoryRoot, page), "utf8");

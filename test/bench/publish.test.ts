@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import { everydayBench, labelOf } from "../../bench/cluster/everyday/bench.ts";
 import { scaleOutBenches } from "../../bench/cluster/scale-out/bench.ts";
 import { awaitArrivals, sumOverKeys } from "../../bench/lib/arrivals.ts";
 import { everyPlace, type ClusterBench } from "../../bench/lib/cluster-bench.ts";
@@ -10,6 +11,7 @@ import { loadName } from "../../bench/lib/load.ts";
 import { describeMachine } from "../../bench/lib/machine.ts";
 import { clusterReport, type Report } from "../../bench/lib/report.ts";
 import type { SubjectName } from "../../bench/lib/subjects.ts";
+import { judgeRepetitions } from "../../bench/lib/verdicts.ts";
 import { publishedBenches } from "../../bench/publish/benches.ts";
 import { withFigures } from "../../bench/publish/figures.ts";
 import { pages } from "../../bench/publish/write.ts";
@@ -55,6 +57,17 @@ test("capacity follows from the busiest nodes, and is published without the othe
   assert.match(both, /777\/s/);
   assert.doesNotMatch(both, /not measured|\bNaN\b/);
   assert.match(withFigures(both, reportWith({})), /\| 50 MiB +\|/);
+});
+
+test("the cost of everyday work is published without the other figures", () => {
+  const report = reportWith({}, [everydayBench]);
+  const targets = [judgeRepetitions({ name: "everyday", says: labelOf("order") }, [31, 20, 24])];
+  const clusters = report.clusters.map((cluster) => ({ ...cluster, targets }));
+  const others = withFigures(text, reportWith({ restate: 777 }));
+  const both = withFigures(others, { ...report, clusters });
+  assert.match(both, /777\/s/);
+  const row = /^\| processor time for an order +\| 24 ms +\| 20 to 31 +\|$/m;
+  assert.match(withFigures(both, reportWith({})), row);
 });
 
 test("a ratio is left out if its repetitions are far apart and show no winner", () => {

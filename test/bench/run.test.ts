@@ -103,6 +103,17 @@ test(
   },
 );
 
+test(
+  "everyday orders are measured beside the last release, and all their work is done",
+  requires("history"),
+  () => {
+    const { status, stdout, stderr } = bench("everyday", "--against", lastRelease, ...smallest);
+    assert.equal(status, 0, stderr);
+    assert.match(stdout, /for an order, in ms +\d.*\n.*the same at .*\n.*ratio.* (met|missed)$/m);
+    assert.match(stdout, /idle cluster, in % of a core +\d/);
+  },
+);
+
 test("the flights and their floor count every arrival in the smoke size", () => {
   const { status, stdout, stderr } = bench("flights", ...smallest);
   assert.equal(status, 0, stderr);
@@ -184,6 +195,8 @@ test("a wrong argument ends with one line that says what is right", () => {
   assert.throws(() => parse("w1", "--against", "HEAD"), /and no other/);
   assert.throws(() => parse("counters"), /needs --against/);
   assert.throws(() => parse("w1", "--publish"), /come from one run/);
+  const both = ["everyday", "w1", "--publish"];
+  assert.throws(() => parseBenchArguments(both, ["everyday", "w1"]), /come from one run/);
 });
 
 test("--help tells options and benches", () => {
