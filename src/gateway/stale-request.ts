@@ -18,7 +18,7 @@ export function refuseIfStale(
   { timeoutMs, idempotencyKey }: CallOptions,
 ): void {
   if (timeoutMs === undefined) return;
-  const waitedMsMax = Math.min(calls.unreadMs(calls.now()), http.ageMsMax ?? 0);
+  const waitedMsMax = Math.min(calls.unreadMs(calls.now(), timeoutMs), http.ageMsMax ?? 0);
   if (waitedMsMax < Math.max(timeoutMs, stallMsMin)) return;
   const why = `this node has stalled for longer than the call's timeout of ${timeoutMs} ms`;
   // An earlier request with the same idempotency key may have run.

@@ -110,6 +110,7 @@ export interface LoopDelay {
   /**
    * The longest time, in milliseconds, that input which is read at the monotonic time `now` may have
    * waited because the process stalled. It is 0 if there was no stall.
+   * @param timeoutMs the timeout of the call that is read; shorter ones make the measurement finer
    */
-  unreadMs?(now: number): number;
+  unreadMs?(now: number, timeoutMs: number): number;
 }

@@ -1,15 +1,17 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { describe, test } from "node:test";
+import { describe, test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { consoleLogger } from "../../src/platform/browser/console-logger.ts";
 import { DeadlineWheel, notInWheel, type WheelEntry } from "../../src/platform/deadline-wheel.ts";
+import { onHeartbeat } from "../../src/platform/node/heartbeat.ts";
 import { nodeClock } from "../../src/platform/node/node-clock.ts";
 import { NodeLoopDelay } from "../../src/platform/node/node-loop-delay.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import { pinoLogger } from "../../src/platform/node/pino-logger.ts";
+import type { Clock } from "../../src/platform/platform.ts";
 import { randomFrom, seededRandom } from "../../src/platform/seeded-random.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 
@@ -137,7 +139,7 @@ describe("loop delay", () => {
       await turn(30);
       const until = performance.now() + 250;
       while (performance.now() < until);
-      assert.ok(delay.unreadMs(nodeClock.now()) >= 250, "input may be as old as the stall");
+      assert.ok(delay.unreadMs(nodeClock.now(), 5_000) >= 250, "input may be as old as the stall");
       await turn(30);
       const stalled = delay.takeP99();
       assert.ok(stalled > 100, `stalled: ${stalled}`);
@@ -151,6 +153,44 @@ describe("loop delay", () => {
     } finally {
       delay.close();
     }
+  });
+
+  /** Makes a meter on a mocked clock, and counts the quick heartbeats that it starts. */
+  function stage(t: TestContext) {
+    let busyMs = 0;
+    t.mock.method(nodeClock, "now", () => 0);
+    t.mock.method(nodeClock as Required<Clock>, "busyMs", () => busyMs);
+    const { mock } = t.mock.method(globalThis, "setInterval");
+    const delay = new NodeLoopDelay();
+    t.after(() => delay.close());
+    const work = (ms: number): Promise<void> =>
+      new Promise((resolve) => {
+        busyMs += ms;
+        const awake = setTimeout(() => undefined, patienceMs);
+        const end = onHeartbeat(() => {
+          end();
+          clearTimeout(awake);
+          resolve();
+        });
+      });
+    return { delay, work, quickCount: () => mock.callCount() };
+  }
+
+  test("beats quickly for a call with a short timeout, and not for others", (t) => {
+    const { delay, quickCount } = stage(t);
+    delay.unreadMs(0, 5_000);
+    assert.equal(quickCount(), 0);
+    delay.unreadMs(0, 200);
+    assert.equal(quickCount(), 1);
+  });
+
+  test("beats quickly once the loop has worked for long enough to hide a stall", async (t) => {
+    const { delay, work, quickCount } = stage(t);
+    delay.takeP99();
+    for (const ms of [500, 10, 45]) await work(ms);
+    assert.equal(quickCount(), 0);
+    await work(60);
+    assert.equal(quickCount(), 1);
   });
 });
 

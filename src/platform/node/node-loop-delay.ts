@@ -3,16 +3,19 @@
  * for a while, because code kept the event loop or the process was paused. Node.js does not say when
  * input arrived, so a heartbeat bounds its age.
  *
- * The heartbeat is quick while calls arrive or the loop is late, and slow in an idle process. It
- * starts with the first question, so a client, which asks none, has no heartbeat.
+ * A slow heartbeat can miss a stall of about its own length. So it is quick while that matters: after
+ * the loop has been late or busy for long enough to hide a stall, and while calls with short timeouts
+ * arrive. It starts with the first question, so a client, which asks none, has no heartbeat.
  */
 import type { LoopDelay } from "../platform.ts";
 import { heartbeatMs, onHeartbeat } from "./heartbeat.ts";
 import { nodeClock } from "./node-clock.ts";
 
 const quickBeatMs = 20;
-/** The heartbeat slows down after this many beats without a call or a stall. */
-const calmBeatsMax = 25;
+/** The heartbeat stays quick for this long, so that it measures a stall that recurs every second. */
+const quickMs = 1_500;
+/** A stall that the slow heartbeat misses is only a small part of a timeout of this length. */
+const longTimeoutMs = 1_000;
 /** A heartbeat that is later than this shows a stall. */
 const stallMs = 30;
 /** An iteration of the event loop that is shorter than this has found no input. */
@@ -23,7 +26,9 @@ const catchUp = { pollCount: 3, ms: 100 } as const;
 export class NodeLoopDelay implements LoopDelay {
   #endSlowBeat: (() => void) | undefined;
   #quickBeat: NodeJS.Timeout | undefined;
-  #calmBeats = 0;
+  #quickUntil = -Infinity;
+  /** How long the loop had worked in all at the last slow heartbeat. */
+  #busyMs = Infinity;
   #beatAt = Infinity;
   /** When the next heartbeat is expected at the latest. */
   #dueAt = Infinity;
@@ -40,8 +45,9 @@ export class NodeLoopDelay implements LoopDelay {
     return ms;
   }
 
-  unreadMs(now: number): number {
-    this.#quicken(now);
+  unreadMs(now: number, timeoutMs: number): number {
+    this.#start();
+    if (timeoutMs < longTimeoutMs) this.#quicken(now);
     if (this.#stalls.length > 0) return Math.max(0, now - this.#stalls[0]!);
     return now - this.#dueAt > stallMs ? now - this.#beatAt : 0;
   }
@@ -56,17 +62,23 @@ export class NodeLoopDelay implements LoopDelay {
 
   #start(): void {
     if (this.#endSlowBeat !== undefined || this.#isClosed) return;
-    this.#endSlowBeat = onHeartbeat(this.#beat);
+    this.#endSlowBeat = onHeartbeat(this.#slowBeat);
     this.#expectBeat(nodeClock.now());
   }
 
   #quicken(now: number): void {
-    this.#calmBeats = 0;
+    this.#quickUntil = now + quickMs;
     if (this.#quickBeat !== undefined || this.#isClosed) return;
-    this.#start();
     this.#quickBeat = setInterval(this.#beat, quickBeatMs).unref();
     if (now <= this.#dueAt) this.#expectBeat(now);
   }
+
+  readonly #slowBeat = (): void => {
+    this.#beat();
+    const busyMs = nodeClock.busyMs!();
+    if (busyMs - this.#busyMs > quickBeatMs + stallMs) this.#quicken(this.#beatAt);
+    this.#busyMs = busyMs;
+  };
 
   readonly #beat = (): void => {
     const now = nodeClock.now();
@@ -75,7 +87,7 @@ export class NodeLoopDelay implements LoopDelay {
     if (lateMs > stallMs) {
       this.#catchUp(now);
       this.#quicken(now);
-    } else if (++this.#calmBeats === calmBeatsMax) {
+    } else if (now > this.#quickUntil) {
       clearInterval(this.#quickBeat);
       this.#quickBeat = undefined;
     }

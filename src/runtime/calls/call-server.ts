@@ -128,8 +128,8 @@ export class CallServer {
   }
 
   /** The longest time that input which is read now may have waited because this node stalled. */
-  unreadMs(now: number): number {
-    return this.#options.loopDelay.unreadMs?.(now) ?? 0;
+  unreadMs(now: number, timeoutMs: number): number {
+    return this.#options.loopDelay.unreadMs?.(now, timeoutMs) ?? 0;
   }
 
   isAwaited(partition: PartitionId): boolean {

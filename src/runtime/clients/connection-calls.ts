@@ -107,7 +107,7 @@ export class ConnectionCalls implements Origin {
 
   /** Serves one call, unless it is refused or must wait until the caller has read earlier answers. */
   serve(call: CallMessage, arrivedAt = this.#server.now()): void {
-    const unreadMs = this.#server.unreadMs(arrivedAt);
+    const unreadMs = this.#server.unreadMs(arrivedAt, call.timeoutMs);
     const waitedMs = unreadMs === 0 ? 0 : socketWaitMs(call, unreadMs, this.#server.endAfter(0));
     if (waitedMs === 0) this.#admit(call, arrivedAt);
     else if (waitedMs < call.timeoutMs) {
