@@ -8,8 +8,8 @@ import type { Clock, Timer, Timers } from "../platform.ts";
 
 /** The longest single `setTimeout`, about 12 days. Longer delays are split into pieces. */
 const longestSleepMs = 2 ** 20 * 1000;
-/** A sleep of this length gets a millisecond more, which saves waking early and sleeping again. */
-const paddedSleepMs = 100;
+/** A sleep of this length or longer gets a millisecond more, which saves waking early and sleeping again. */
+const paddedSleepMs = 5;
 
 export function nodeTimers(clock: Clock): Timers {
   return {
