@@ -10,7 +10,7 @@
  *   leaves room for other functions, and for the function's healthy keys.
  */
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
-import type { Timers } from "../../platform/platform.ts";
+import type { Timer, Timers } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import { LinkedList, type Link } from "./linked-list.ts";
 
@@ -48,7 +48,8 @@ export class WorkQueue<T> {
   /** The number of the latest round. */
   #round = 0;
   #isRunning = false;
-  #isInRound = false;
+  /** Ends the round. It runs only while the window has an item that could stall. */
+  #roundTimer: Timer | undefined = undefined;
 
   /**
    * @param windowSize how many items that have not stalled may be under way, and how many items of
@@ -100,7 +101,11 @@ export class WorkQueue<T> {
       this.#timers.after(0, () => this.run());
     } finally {
       this.#isRunning = false;
-      if (this.#window.length > 0 && !this.#isInRound) this.#beginRound();
+      if (this.#window.length > 0) this.#roundTimer ??= this.#beginRound();
+      else {
+        this.#roundTimer?.cancel();
+        this.#roundTimer = undefined;
+      }
     }
   }
 
@@ -169,11 +174,10 @@ export class WorkQueue<T> {
   }
 
   /** Waits for a round, and then takes the items that have outlasted it out of the window. */
-  #beginRound(): void {
+  #beginRound(): Timer {
     this.#round += 1;
-    this.#isInRound = true;
-    this.#timers.after(this.#roundMs, () => {
-      this.#isInRound = false;
+    return this.#timers.after(this.#roundMs, () => {
+      this.#roundTimer = undefined;
       while ((this.#window.first?.round ?? Infinity) < this.#round) {
         const entry = this.#window.shift()!;
         entry.link = undefined;

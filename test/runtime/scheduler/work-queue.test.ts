@@ -29,6 +29,15 @@ test("a burst fills only the window, and another function does not wait behind i
   assert.deepEqual(started.slice(4), ["mail/4", "account/ann"]);
 });
 
+test("a queue whose work has ended leaves no timer behind", async () => {
+  const { time, ends, add } = stage();
+  const { now } = time;
+  add(2, (n) => `mail/${n}`);
+  for (const end of ends) end();
+  await time.run();
+  assert.equal(time.now, now);
+});
+
 for (const [what, nameOf, isRetry, count, other] of [
   ["one key", () => "mail/all", false, 4, "mail/ann"],
   ["retries", (n: number) => `mail/${n}`, true, 64, "mail/ann"],
