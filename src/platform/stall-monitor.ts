@@ -3,6 +3,11 @@ export interface StallMonitor {
   /** Starts reporting event-loop stalls to `watcher`. Returns a function that stops reporting. */
   watch(watcher: StallWatcher): () => void;
   /**
+   * Calls `listener` ten times a second, when the monitor wakes the event loop anyway. Returns a
+   * function that ends this.
+   */
+  onHeartbeat(listener: () => void): () => void;
+  /**
    * Loads the task module now, because during a stall the machine may be too busy. Without this
    * call, the first task loads it.
    */

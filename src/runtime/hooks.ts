@@ -286,6 +286,8 @@ type NodeChange =
     }
   /** Changes that this node made in degraded service have been merged. */
   | { readonly type: "merged" }
+  /** Comes about once a second. A periodic check that uses it does not wake the node once more. */
+  | { readonly type: "second-passed" }
   /** The cluster's clock has jumped. The scheduler has already adjusted its timer. */
   | { readonly type: "clock-set" }
   /**

@@ -6,6 +6,7 @@
  */
 import { entityName } from "../../model/ids.ts";
 import type { AllocationMeter } from "../../platform/allocation-meter.ts";
+import type { StallMonitor } from "../../platform/stall-monitor.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { ampleShare, tightShare } from "../../runtime/partitions/memory-watch.ts";
 import { hasKey, mayBeRunning, nameOf, type CodeRun } from "./code-run.ts";
@@ -14,7 +15,6 @@ import type { CallName } from "./quarantine-table.ts";
 import type { Quarantine } from "./quarantine.ts";
 import type { RunningCode } from "./running-code.ts";
 
-const lookEveryMs = 100;
 /**
  * The smallest rise above the previous peak of memory use that counts as growth, as a fraction of
  * the memory limit. Growth has stopped once there is no such rise for `quietMs`.
@@ -32,6 +32,7 @@ interface LeakWatchOptions {
   readonly quarantine: Pick<Quarantine, "add" | "end">;
   readonly running: Pick<RunningCode, "current" | "isTracking">;
   readonly meter: AllocationMeter;
+  readonly monitor: Pick<StallMonitor, "onHeartbeat">;
 }
 
 interface Measurement {
@@ -47,27 +48,30 @@ export class LeakWatch {
   #measurement: Measurement | undefined;
   #forecast: { readonly id: string; readonly label: string } | undefined;
   #forecastCount = 0;
-  #isLookDue = false;
+  #endLooks: (() => void) | undefined;
   #isStopped = false;
 
   constructor(options: LeakWatchOptions) {
     this.#options = options;
   }
 
-  /** Watches the memory for as long as asynchronous user code may be running. */
+  /** Looks at the memory at every heartbeat, for as long as asynchronous user code may be running. */
   start(): void {
-    if (this.#isLookDue) return;
-    this.#isLookDue = true;
-    this.#options.runtime.scheduler.after(lookEveryMs, () => {
-      this.#isLookDue = false;
-      if (this.#isStopped || !this.#options.running.isTracking) return this.#rest();
-      this.start();
-      this.#look();
+    if (this.#isStopped) return;
+    const { monitor, running, runtime } = this.#options;
+    this.#endLooks ??= monitor.onHeartbeat(() => {
+      runtime.defects.run(() => (running.isTracking ? this.#look() : this.#pause()));
     });
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#pause();
+  }
+
+  #pause(): void {
+    this.#endLooks?.();
+    this.#endLooks = undefined;
     this.#rest();
   }
 

@@ -30,7 +30,7 @@ export function watchdogHooks(
   const running: RunningCode = new RunningCode(runtime, () => leaks.start());
   runtime.registry.userCode.watch = running.runSite;
   const watchdog = new Watchdog({ runtime, quarantine, monitor, settings, running });
-  const leaks = new LeakWatch({ runtime, quarantine, meter, running });
+  const leaks = new LeakWatch({ runtime, quarantine, meter, monitor, running });
   let endWatch: (() => void) | undefined;
   return {
     aroundHandler: running.runTurn,

@@ -85,6 +85,7 @@ export const searchFeature = (runtime: Runtime) => {
     onNode: (event) => {
       const { type } = event;
       if (type === "reloaded") indexes.switchCode(event.change);
+      else if (type === "second-passed") indexes.look();
       else if (type === "linked") indexes.otherNodes.tell([event.node]);
       else if (type === "leaving") indexes.otherNodes.isLeaving = true;
       else if (type === "started" || type === "memory-short") indexes.review();

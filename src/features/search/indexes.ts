@@ -33,8 +33,6 @@ import type { Side } from "./query/split-table.ts";
  * The initial pause lets changes accumulate into a batch, but does not delay searches.
  */
 const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
-/** How often memory and the heirs of partitions are looked at, since no event reports them. */
-const lookMs = 1_000;
 
 export class Indexes implements IndexHost {
   readonly excerpts: Excerpts;
@@ -49,7 +47,6 @@ export class Indexes implements IndexHost {
   /** The size that each function's standby had when it last gave way. */
   readonly #droppedBytes = new Map<string, number>();
   #clockSetCount = 0;
-  #isLookDue = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -153,7 +150,16 @@ export class Indexes implements IndexHost {
     this.#admitStandbys();
     const epoch = this.standby.epochNow() + this.#clockSetCount;
     for (const index of this.all) index.reviewAll(epoch);
-    this.#lookLater();
+  }
+
+  /** Looks at memory and the heirs of partitions, since no event reports them. Call it every second. */
+  look(): void {
+    for (const [name, { tracked, backlog, queue }] of this.#releases.running) {
+      if (!tracked.isEmpty) this.noteSearch(name);
+      backlog.look(this.searched.has(name) ? queue.staleCount : 0);
+    }
+    this.review();
+    this.report.log();
   }
 
   /** Follows a jump of the cluster's clock, which may bring expired keys back. */
@@ -167,7 +173,6 @@ export class Indexes implements IndexHost {
     if (this.#releases.all.size === 0) return;
     for (const index of this.all) index.review(partition);
     this.excerpts.dropIfEmpty(partition);
-    this.#lookLater();
   }
 
   /** Goes on with the work that has waited for a primary's answer. */
@@ -232,20 +237,6 @@ export class Indexes implements IndexHost {
       }
       for (const index of indexes) index.hasStandby = keeps;
     }
-  }
-
-  #lookLater(): void {
-    if (this.#isLookDue) return;
-    this.#isLookDue = true;
-    this.#runtime.scheduler.after(lookMs, () => {
-      this.#isLookDue = false;
-      for (const [name, { tracked, backlog, queue }] of this.#releases.running) {
-        if (!tracked.isEmpty) this.noteSearch(name);
-        backlog.look(this.searched.has(name) ? queue.staleCount : 0);
-      }
-      this.review();
-      this.report.log();
-    });
   }
 
   readonly #update = (index: FunctionIndex, most: number): number => {

@@ -13,6 +13,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
   return {
     memberChanged: (member, previous) => {
       parts.peers.memberChanged(member);
+      parts.silence.wake();
       parts.noteMembers();
       parts.partitions.peersChanged();
       if (parts.routes.memberChanged(member, previous)) {
@@ -49,6 +50,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.partitions.checkpoints.look();
       forgetPeers(parts);
       forgetFunctions(parts);
+      parts.hooks.tellNode({ type: "second-passed" });
     },
     forgotten: (by) => {
       const { id } = parts.foundation.identity;

@@ -105,6 +105,7 @@ export function nodeStallMonitor(taskUrl: string | undefined): StallMonitor | un
 }
 
 class NodeStallMonitor implements StallMonitor {
+  readonly onHeartbeat = onHeartbeat;
   readonly #taskUrl: string | undefined;
   readonly #watchers = new Set<StallWatcher>();
   readonly #awaited = new Map<number, (result: unknown) => void>();

@@ -10,6 +10,8 @@
  *
  * A suspicion also puts all other quiet links to a longer test. A node on the small side of a split
  * would otherwise have to probe the members one by one, ever more slowly, before it could serve.
+ *
+ * While all members are alive and no link is being tested, the watch has no timer.
  */
 import type { Member } from "../../membership/member.ts";
 import { processId, type NodeId, type ProcessId } from "../../model/ids.ts";
@@ -45,6 +47,8 @@ export interface SilenceWatchOptions {
 export class SilenceWatch {
   readonly #options: SilenceWatchOptions;
   readonly #tests = new WeakMap<object, { readonly askedAt: number; intervalCount: number }>();
+  #startedAt: number | undefined;
+  #isLookDue = false;
 
   constructor(options: SilenceWatchOptions) {
     this.#options = options;
@@ -52,11 +56,18 @@ export class SilenceWatch {
 
   /** Starts checking for silent links, until the node stops. */
   start(): void {
-    this.#options.timers.after(echoIntervalMs, () => {
-      this.start();
-      this.#lookAtOthers(this.#lookAtSuspects());
-      this.#lookAtDoubts();
-    });
+    this.#startedAt = this.#options.clock.now();
+    this.wake();
+  }
+
+  /**
+   * Resumes the checks; call it whenever a member changes. They keep the rhythm that they began
+   * with, so the first one comes after half an interval on average.
+   */
+  wake(): void {
+    if (this.#isLookDue || this.#startedAt === undefined) return;
+    const sinceMs = this.#options.clock.now() - this.#startedAt;
+    this.#lookAfter(echoIntervalMs - (sinceMs % echoIntervalMs));
   }
 
   /** Tests the link to a member that answers other nodes but not this one. */
@@ -65,6 +76,28 @@ export class SilenceWatch {
     if (link === undefined || link.doubtedAt !== undefined) return;
     link.doubtedAt = this.#options.clock.now();
     this.#ask(node);
+    this.wake();
+  }
+
+  #lookAfter(delayMs: number): void {
+    this.#isLookDue = true;
+    this.#options.timers.after(delayMs, () => {
+      this.#isLookDue = false;
+      if (!this.#hasWork()) return;
+      this.#lookAfter(echoIntervalMs);
+      this.#lookAtOthers(this.#lookAtSuspects());
+      this.#lookAtDoubts();
+    });
+  }
+
+  #hasWork(): boolean {
+    const { members, links } = this.#options;
+    for (const { id, status } of members()) {
+      if (status === "suspect" || status === "dead") return true;
+      const link = links.link(id);
+      if (status === "alive" && link !== undefined && this.#tests.has(link)) return true;
+    }
+    return [...links.upLinks()].some(({ doubtedAt }) => doubtedAt !== undefined);
   }
 
   /** Returns whether any member is suspected. */

@@ -119,6 +119,15 @@ export class Stage {
           this.#watchers.set(host, watcher);
           return () => undefined;
         },
+        onHeartbeat: (listener) => {
+          // A real monitor beats in any case, so this is not one of the node's own timers.
+          const beat = (): void => {
+            timer = platform.input.after(tickMs, beat);
+            listener();
+          };
+          let timer = platform.input.after(tickMs, beat);
+          return () => timer.cancel();
+        },
         prepareTasks: () => void this.prepared.add(host),
         exit: () => void this.exits.push(host),
       },
