@@ -2,8 +2,10 @@
  * One call that this node makes on behalf of its own handles, a handler or an outbox. It goes to
  * the key's primary, over a link or locally, and the call engine decides on retries.
  */
+import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
 import type { WhenSplit } from "../../model/acks.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
+import { noop } from "../../model/empty.ts";
 import { LatticeError, ofCall, withDetails } from "../../model/error.ts";
 import { callId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
@@ -11,9 +13,14 @@ import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
 import type { Finding, Probe, RecordUse, TurnOutcome } from "../turns/ports.ts";
-import type { PlainValues, SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
-import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
-import type { Timer, Timers } from "../../platform/platform.ts";
+import type { PlainValues, TurnRequest } from "../turns/turn-request.ts";
+import type { Turns } from "../turns/turns.ts";
+import { ageIdOf } from "../turns/age.ts";
+import type { Routes } from "../cluster/routes.ts";
+import type { Links } from "../links/links.ts";
+import type { Registry } from "../registry/registry.ts";
+import { notInWheel, type DeadlineWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
+import type { Platform, Timer } from "../../platform/platform.ts";
 import type { AttemptFailure, Call, CallEngine } from "../../routing/call-engine.ts";
 import {
   errorCodeOf,
@@ -30,56 +37,26 @@ import {
   type FailureMessage,
   type ReplyMessage,
 } from "../../wire/messages.ts";
-import type { Attempt } from "./attempts.ts";
+import type { Attempt, Attempts } from "./attempts.ts";
+import type { CallServer, Serving } from "./call-server.ts";
 import type { NodeCallEnd, NodeCallRequest } from "./node-call-request.ts";
 import { errorOf, timeToldBy, type CallUnderWay } from "./served-call.ts";
 
-/** The services that a `NodeCall` needs from the node that makes it. */
-export interface NodeCallOwner {
+/** The parts of a node that its calls use. */
+export interface NodeCallServices {
   readonly self: NodeId;
-  readonly tableId: number;
+  readonly platform: Platform;
+  readonly registry: Registry;
+  readonly turns: () => Turns;
+  readonly server: () => CallServer;
+  readonly serving: Serving;
+  readonly routes: Routes;
+  readonly links: Links;
+  readonly attempts: Attempts;
+  readonly clusterClock: Pick<ClusterClock, "isSynchronized" | "read" | "reading">;
   readonly engine: CallEngine<NodeCall, NodeId>;
-  readonly timers: Timers;
-  now(): number;
-  /**
-   * Records the start time of a top-level call (one not made by a handler) as its age. The older
-   * call wins a conflict, so it needs the same age on every attempt.
-   */
-  giveAge(call: NodeCall): void;
-  /**
-   * Converts a call's remaining time into a deadline in cluster time.
-   * @param time the current cluster time, if another node has stated it
-   */
-  endAfter(remainingMs: number, time?: number): number;
-  /**
-   * Returns the function's `whenSplit` setting, which decides whether its calls may run without a
-   * majority of the owners.
-   */
-  whenSplitOf(functionName: string): WhenSplit;
-  /** Returns the best node that the call has not tried yet, if any. */
-  chooseTarget(call: NodeCall): NodeId | undefined;
-  /** Builds the error that explains why no node can serve the call. */
-  unavailable(call: NodeCall): LatticeError;
-  /**
-   * Whether the call is an ordinary single run of a handler (a turn), which can go directly to
-   * `submit` instead of through `serve`.
-   */
-  isTurn(call: NodeCall): boolean;
-  submit(call: TurnRequest): SubmittedTurn;
-  /**
-   * Serves a local call that is not a single ordinary turn, as if it came from another node.
-   * Reports the outcome to `call`.
-   */
-  serve(message: CallMessage, call: NodeCall): CallUnderWay | undefined;
-  /**
-   * Sends a call to another node. Returns the attempt's id, or `undefined` if it has already
-   * failed.
-   */
-  send(node: NodeId, message: CallMessage, attempt: Attempt): number | undefined;
-  cancelSent(id: number): void;
-  inspectSent(id: number): boolean | Promise<boolean>;
-  followSent(id: number, probe: Probe): Promise<Finding>;
-  settled(call: NodeCall): void;
+  /** Keeps the deadlines of the calls that have started. */
+  readonly wheel: DeadlineWheel;
 }
 
 export class NodeCall
@@ -121,7 +98,7 @@ export class NodeCall
   startedAt: number;
 
   readonly #request: NodeCallRequest;
-  readonly #owner: NodeCallOwner;
+  readonly #services: NodeCallServices;
   readonly #done: (end: NodeCallEnd) => void;
   /** The node that the latest attempt went to. */
   #target: NodeId | undefined;
@@ -140,22 +117,22 @@ export class NodeCall
   #hadEffects = false;
 
   constructor(
-    owner: NodeCallOwner,
+    services: NodeCallServices,
     request: NodeCallRequest,
     address: EntityAddress,
     done: (end: NodeCallEnd) => void,
   ) {
-    this.#owner = owner;
+    this.#services = services;
     this.#request = request;
     this.#done = done;
     this.metadata = request.metadata;
-    this.number = request.numbers === owner.engine ? request.metadata.number : 0;
+    this.number = request.numbers === services.engine ? request.metadata.number : 0;
     this.address = address;
     this.operation = request.operation;
     this.input = request.input;
     this.retry = request.isRetry;
     this.plain = request.take === undefined ? undefined : this;
-    this.startedAt = owner.now();
+    this.startedAt = services.platform.clock.now();
   }
 
   attemptsSoFar(): CallProgress {
@@ -189,7 +166,7 @@ export class NodeCall
   }
 
   get whenSplit(): WhenSplit {
-    return this.metadata.whenSplit ?? this.#owner.whenSplitOf(this.functionName);
+    return this.metadata.whenSplit ?? this.#services.registry.whenSplitOf(this.functionName);
   }
 
   get functionName(): string {
@@ -204,27 +181,85 @@ export class NodeCall
     return this.address.partition;
   }
 
+  /** Starts the call's deadline and its first attempt, once no ordered call is ahead of it. */
+  start(): void {
+    if (this.isOver) return;
+    this.#services.wheel.add(this, this.deadlineAt - this.startedAt, this.startedAt);
+    this.attempt();
+  }
+
   /**
    * Restarts the call's timeout, because waiting behind earlier ordered calls does not count
    * against it.
    */
-  restart(): void {
-    this.startedAt = this.#owner.now();
+  #restart(): void {
+    this.startedAt = this.#services.platform.clock.now();
     if (this.isProtected) this.#renewEnd();
   }
 
   #renewEnd(): void {
-    const endsAt = this.#owner.endAfter(this.deadlineAt - this.#owner.now(), this.#lateAt);
-    this.metadata = { ...this.metadata, endsAt };
+    const { clusterClock, platform } = this.#services;
+    const now = platform.clock.now();
+    const time = this.#lateAt ?? clusterClock.read(now);
+    this.metadata = { ...this.metadata, endsAt: Math.ceil(time + (this.deadlineAt - now)) };
+  }
+
+  /**
+   * Records the start time of a top-level call (one not made by a handler) as its age. The older
+   * call wins a conflict, so it needs the same age on every attempt.
+   */
+  #takeAge(): void {
+    const { clusterClock, platform } = this.#services;
+    this.metadata = {
+      ...this.metadata,
+      ageTime: clusterClock.reading(this.startedAt),
+      ageId: this.isProtected ? ageIdOf(this.metadata) : platform.ids.unique(),
+    };
+  }
+
+  /** Returns the best node that the call has not tried yet, if any. */
+  chooseTarget(): NodeId | undefined {
+    const { self, serving, routes, links, registry } = this.#services;
+    const { partition, tried } = this;
+    if (registry.runsAnywhere(this.functionName, this.operation)) {
+      return tried.includes(self) ? undefined : self;
+    }
+    if (tried.length === 0 && this.#canRead()) return self;
+    if (serving.isPrimary(partition) && !tried.includes(self)) return self;
+    const usable = (node: NodeId): boolean =>
+      !tried.includes(node) && links.link(node) !== undefined;
+    const primary = routes.primaryOf(partition);
+    if (primary !== "" && usable(primary)) return primary;
+    const owner = routes.ownersOf(partition).find(usable);
+    if (owner !== undefined) return owner;
+    if (serving.isServing(partition) && !tried.includes(self)) return self;
+    return undefined;
+  }
+
+  /** Whether the call is a query that this node can serve without being the primary. */
+  #canRead(): boolean {
+    if (!this.isQuery) return false;
+    const { readFrom } = this.metadata;
+    const { serving, registry } = this.#services;
+    if (typeof readFrom === "number") return serving.isOwner(this.partition);
+    if (readFrom !== "any" || registry.isTransaction(this.functionName, this.operation))
+      return false;
+    return serving.replica(this.partition)?.reads.canRead(this.seen) === true;
+  }
+
+  /** Builds the error that explains why no node can serve the call. */
+  #unavailable(): LatticeError {
+    const error = this.#services.server().unavailable(this, this.address);
+    return withDetails(error, { function: this.functionName, key: this.key });
   }
 
   /** Sends the call to the best node that it has not tried yet. */
   attempt(): void {
     if (this.isOver) return;
-    const target = this.#owner.chooseTarget(this);
+    const target = this.chooseTarget();
     this.#target = target;
     if (target === undefined) {
-      const why = this.tried.length === 0 ? this.#owner.unavailable(this) : undefined;
+      const why = this.tried.length === 0 ? this.#unavailable() : undefined;
       if (why !== undefined) this.#lastFailure = why.message;
       this.#ended({ code: "not_sent", indeterminate: false, retryAfterMs: 0 }, why);
       return;
@@ -234,16 +269,16 @@ export class NodeCall
     this.settled = this.#request.numbers.settled;
     this.received = this.#received();
     this.seen = this.#request.session?.seenOf(this.partition);
-    if (target === this.#owner.self) {
+    if (target === this.#services.self) {
       this.#submit();
     } else {
-      const id = this.#owner.send(target, this.#message(), this);
+      const id = this.#services.attempts.send(target, this.#message(), this);
       if (id !== undefined) this.#remoteId = id;
     }
   }
 
   #received(): number {
-    if (this.number > 0) return this.#owner.engine.received(this);
+    if (this.number > 0) return this.#services.engine.received(this);
     // Outboxes deliver in order, so all earlier calls to this target are over.
     return this.metadata.outbox ? this.metadata.number : this.settled;
   }
@@ -253,13 +288,22 @@ export class NodeCall
     // An earlier attempt may have failed after it had a result.
     this.#taken = undefined;
     this.resultBytes = 0;
-    this.arrivedAt = this.#owner.now();
+    this.arrivedAt = this.#services.platform.clock.now();
     const isOfSeveral = this.isQuery && typeof this.metadata.readFrom === "number";
     const turn =
-      isOfSeveral || this.#request.isPiped === true || !this.#owner.isTurn(this)
-        ? this.#owner.serve({ ...this.#message(), hop: 0 }, this)
-        : this.#owner.submit(this);
+      isOfSeveral || this.#request.isPiped === true || !this.#services.server().isTurn(this)
+        ? this.#serve()
+        : this.#services.turns().submit(this);
     if (this.#isWithTurns()) this.#localTurn = turn;
+  }
+
+  /** Serves a local call that is not a single ordinary turn, as if it came from another node. */
+  #serve(): CallUnderWay | undefined {
+    const { self, server, platform } = this.#services;
+    const answer = (end: ReplyMessage | FailureMessage): void => this.answered(end);
+    const origin = { node: self, answer, done: noop };
+    const message = { ...this.#message(), hop: 0 };
+    return server().serve(message, origin, this.address, platform.clock.now());
   }
 
   /**
@@ -284,12 +328,12 @@ export class NodeCall
   /** Whether the call is certain to have changed nothing so far. */
   hasNoEffect(): boolean | Promise<boolean> {
     if (this.isOver || this.attempts?.mayHaveRun === true) return false;
-    if (this.#remoteId !== undefined) return this.#owner.inspectSent(this.#remoteId);
+    if (this.#remoteId !== undefined) return this.#services.attempts.inspect(this.#remoteId);
     return !this.#isLocal || (this.#localTurn?.hasNoEffect?.() ?? false);
   }
 
   follow(probe: Probe): Finding | Promise<Finding> {
-    if (this.#remoteId !== undefined) return this.#owner.followSent(this.#remoteId, probe);
+    if (this.#remoteId !== undefined) return this.#services.attempts.follow(this.#remoteId, probe);
     return this.#localTurn?.follow?.(probe) ?? null;
   }
 
@@ -369,7 +413,7 @@ export class NodeCall
           copies: outcome.copies,
           synced: outcome.synced,
           hops: 0,
-          node: this.#owner.self,
+          node: this.#services.self,
           seen: this.metadata.inSession ? outcome.seen : undefined,
           record: this.#recordUse(outcome.isUnchanged === true, outcome.fromDedupe),
         });
@@ -431,7 +475,12 @@ export class NodeCall
   }
 
   #retryOrFail(end: AttemptFailure, error: LatticeError | undefined): void {
-    const decision = this.#owner.engine.failed(this, this.#target, end, this.#owner.now());
+    const decision = this.#services.engine.failed(
+      this,
+      this.#target,
+      end,
+      this.#services.platform.clock.now(),
+    );
     switch (decision.type) {
       case "settle":
         this.#settle({
@@ -448,8 +497,8 @@ export class NodeCall
         this.attempt();
         return;
       case "wait":
-        if (this.attemptsSoFar().keepsAge && this.metadata.ageTime === 0) this.#owner.giveAge(this);
-        this.#wait = this.#owner.timers.after(decision.delayMs, () => {
+        if (this.attemptsSoFar().keepsAge && this.metadata.ageTime === 0) this.#takeAge();
+        this.#wait = this.#services.platform.timers.after(decision.delayMs, () => {
           this.attempt();
         });
     }
@@ -472,13 +521,13 @@ export class NodeCall
       type: "call",
       id: 0,
       partition: this.partition,
-      tableId: this.#owner.tableId,
+      tableId: this.#services.routes.tableId >>> 0,
       hop: 1,
       functionName: this.functionName,
       key: this.key,
       operation: this.operation,
       metadata: this.metadata,
-      timeoutMs: Math.max(1, Math.ceil(this.deadlineAt - this.#owner.now())),
+      timeoutMs: Math.max(1, Math.ceil(this.deadlineAt - this.#services.platform.clock.now())),
       received: this.received,
       settled: this.settled,
       retry: this.retry,
@@ -492,13 +541,26 @@ export class NodeCall
   #stopAttempt(): void {
     this.#wait?.cancel();
     this.#localTurn?.cancel();
-    if (this.#remoteId !== undefined) this.#owner.cancelSent(this.#remoteId);
+    if (this.#remoteId !== undefined) this.#services.attempts.cancel(this.#remoteId);
   }
 
   #settle(end: NodeCallEnd): void {
     if (this.isOver) return;
-    this.#owner.settled(this);
+    this.#services.wheel.cancel(this);
+    const next = this.#services.engine.end(this);
+    if (next !== undefined) next.#startSoon();
     this.#done(end.type === "failed" && this.isProtected ? this.#named(end) : end);
+  }
+
+  /**
+   * Starts an ordered call whose predecessor has ended. Deferring keeps it out of the ending turn,
+   * and the stack from growing with the queue.
+   */
+  #startSoon(): void {
+    this.#services.platform.timers.defer(() => {
+      this.#restart();
+      this.start();
+    });
   }
 
   /**

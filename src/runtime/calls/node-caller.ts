@@ -1,6 +1,6 @@
 /**
- * Drives the call engine for this node's own calls. Each attempt runs locally if this node is the
- * key's primary, and is otherwise sent to the primary.
+ * Makes this node's own calls, for its handles, handlers and features. It names each call and
+ * registers it with the call engine; `node-call.ts` then takes it to the key's primary.
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
 import { valueToJson } from "../../codec/value-json.ts";
@@ -16,18 +16,13 @@ import { chainDeadlineMs } from "../../definition/calling/pipe.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import { isInternalName } from "../registry/internal-name.ts";
-import { ageIdOf } from "../turns/age.ts";
 import { plainCopy, resultOf } from "../turns/plain-result.ts";
-import type { Ask, AskEnd, AskRequest, Calls, Finding, Probe } from "../turns/ports.ts";
+import type { Ask, AskEnd, AskRequest, Calls } from "../turns/ports.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
-import { needsKey, type Registry, type RegisteredOperation } from "../registry/registry.ts";
-import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
-import type { Turns } from "../turns/turns.ts";
-import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
+import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
 import { noBytes, noop } from "../../model/empty.ts";
-import type { WhenSplit } from "../../model/acks.ts";
 import { metadataOfCall, type CallName } from "../../model/call-metadata.ts";
-import { LatticeError, withDetails } from "../../model/error.ts";
+import { LatticeError } from "../../model/error.ts";
 import {
   splitEntityName,
   unconnectedSuffix,
@@ -40,17 +35,12 @@ import type { Value } from "../../model/value.ts";
 import { AbortListeners } from "../../platform/abort-listeners.ts";
 import { awaitWatches } from "../../platform/await-watches.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
-import type { Platform, Timers } from "../../platform/platform.ts";
 import { traced } from "../../platform/traced-call.ts";
 import { tokenOf, type SessionPositions } from "../../routing/session-positions.ts";
 import { CallEngine } from "../../routing/call-engine.ts";
-import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
-import type { Routes } from "../cluster/routes.ts";
-import type { Links } from "../links/links.ts";
+import type { CallMessage } from "../../wire/messages.ts";
 import type { Addresses } from "./addresses.ts";
-import type { Attempt, Attempts } from "./attempts.ts";
-import type { CallServer, Serving } from "./call-server.ts";
-import { NodeCall, type NodeCallOwner } from "./node-call.ts";
+import { NodeCall, type NodeCallServices } from "./node-call.ts";
 import type {
   NodeCallEnd,
   NodeCallRequest,
@@ -58,52 +48,34 @@ import type {
   Numbers,
   StageName,
 } from "./node-call-request.ts";
-import type { CallUnderWay } from "./served-call.ts";
 
 /** The default timeout of internal operations, which have no function to take a deadline from. */
 const changeTimeoutMs = 10_000;
 const noBehalf: Behalf = {};
 const noNumbers: Numbers = { settled: 0 };
 
-export interface NodeCallerOptions {
-  readonly self: NodeId;
-  readonly platform: Platform;
+export interface NodeCallerOptions extends Omit<NodeCallServices, "engine" | "wheel"> {
   readonly addresses: Addresses;
-  readonly registry: Registry;
-  readonly turns: () => Turns;
-  readonly server: () => Pick<CallServer, "serve" | "unavailable" | "isTurn">;
-  readonly serving: Serving;
-  readonly routes: Routes;
-  readonly links: Links;
-  readonly attempts: Attempts;
   readonly partitionCount: number;
-  readonly clusterClock: Pick<ClusterClock, "isSynchronized" | "read" | "reading">;
   readonly watches: Pick<HandleCallee, "watch"> & { readonly syncWatches: () => Promise<unknown> };
 }
 
-export class NodeCaller implements Calls, NodeCallOwner {
+export class NodeCaller implements Calls {
   /** The caller id that this node puts on its own calls. */
   readonly id: string;
-  readonly engine: CallEngine<NodeCall, NodeId>;
-  readonly self: NodeId;
-  readonly timers: Timers;
   readonly #options: NodeCallerOptions;
-  readonly #wheel: DeadlineWheel;
+  readonly #engine: CallEngine<NodeCall, NodeId>;
+  readonly #services: NodeCallServices;
   readonly #aborts = new AbortListeners();
   #closed = false;
 
   constructor(options: NodeCallerOptions) {
     const { platform } = options;
     this.#options = options;
-    this.self = options.self;
-    this.timers = platform.timers;
-    this.engine = new CallEngine(platform.random, (call) => this.chooseTarget(call) !== undefined);
-    this.#wheel = new DeadlineWheel(platform.clock, platform.timers);
+    this.#engine = new CallEngine(platform.random, (call) => call.chooseTarget() !== undefined);
+    const wheel = new DeadlineWheel(platform.clock, platform.timers);
+    this.#services = { ...options, engine: this.#engine, wheel };
     this.id = platform.ids.unique();
-  }
-
-  get tableId(): number {
-    return this.#options.routes.tableId >>> 0;
   }
 
   /** Whether this node has synchronized with the cluster's clock. */
@@ -111,21 +83,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return this.#options.clusterClock.isSynchronized;
   }
 
-  now(): number {
-    return this.#options.platform.clock.now();
-  }
-
-  giveAge(call: NodeCall): void {
+  /** Converts a call's remaining time into a deadline in cluster time. */
+  endAfter(remainingMs: number): number {
     const { clusterClock, platform } = this.#options;
-    call.metadata = {
-      ...call.metadata,
-      ageTime: clusterClock.reading(call.startedAt),
-      ageId: call.metadata.caller === "" ? platform.ids.unique() : ageIdOf(call.metadata),
-    };
-  }
-
-  endAfter(remainingMs: number, time = this.#options.clusterClock.read(this.now())): number {
-    return Math.ceil(time + remainingMs);
+    return Math.ceil(clusterClock.read(platform.clock.now()) + remainingMs);
   }
 
   /**
@@ -155,28 +116,23 @@ export class NodeCaller implements Calls, NodeCallOwner {
   /** Makes a call; `done` is called once. */
   call(request: NodeCallRequest, done: (end: NodeCallEnd) => void): NodeCall {
     const call = this.#prepare(request, done);
-    if (this.#begin(call)) this.#start(call);
+    if (this.#begin(call)) call.start();
     return call;
   }
 
   #prepare(request: NodeCallRequest, done: (end: NodeCallEnd) => void): NodeCall {
     const address = this.#options.addresses.of(request.functionName, request.key);
-    return new NodeCall(this, request, address, done);
+    return new NodeCall(this.#services, request, address, done);
   }
 
   /**
    * Registers the call with the engine. Returns false if it must wait for earlier ordered calls.
    */
   #begin(call: NodeCall): boolean {
-    const mayLeave = this.engine.begin(call);
-    if (this.#closed) call.cancel(new LatticeError("unavailable", `${this.self} is leaving`));
+    const mayLeave = this.#engine.begin(call);
+    if (this.#closed)
+      call.cancel(new LatticeError("unavailable", `${this.#options.self} is leaving`));
     return mayLeave;
-  }
-
-  #start(call: NodeCall): void {
-    if (call.isOver) return;
-    this.#wheel.add(call, call.deadlineAt - call.startedAt, call.startedAt);
-    call.attempt();
   }
 
   /** Makes a call on behalf of a running handler; `done` is called once. */
@@ -196,7 +152,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       input,
       metadata: isNamed ? metadata : { ...metadata, ...this.#nextName(timeoutMs, true) },
       timeoutMs,
-      numbers: isNamed ? request : this.engine,
+      numbers: isNamed ? request : this.#engine,
       isRetry: request.isRetry === true,
       session: noteSeen === undefined ? undefined : { seenOf: unseen, note: noteSeen },
       take: plainCopy,
@@ -227,106 +183,27 @@ export class NodeCaller implements Calls, NodeCallOwner {
     });
   }
 
-  whenSplitOf(functionName: string): WhenSplit {
-    return this.#options.registry.whenSplitOf(functionName);
-  }
-
-  chooseTarget(call: NodeCall): NodeId | undefined {
-    const { serving, routes, links, registry } = this.#options;
-    const { partition, tried } = call;
-    if (registry.runsAnywhere(call.functionName, call.operation)) {
-      return tried.includes(this.self) ? undefined : this.self;
-    }
-    if (tried.length === 0 && this.#canRead(call)) return this.self;
-    if (serving.isPrimary(partition) && !tried.includes(this.self)) return this.self;
-    const usable = (node: NodeId): boolean =>
-      !tried.includes(node) && links.link(node) !== undefined;
-    const primary = routes.primaryOf(partition);
-    if (primary !== "" && usable(primary)) return primary;
-    const owner = routes.ownersOf(partition).find(usable);
-    if (owner !== undefined) return owner;
-    if (serving.isServing(partition) && !tried.includes(this.self)) return this.self;
-    return undefined;
-  }
-
-  /** Whether the call is a query that this node can serve without being the primary. */
-  #canRead({ isQuery, metadata, partition, seen, functionName, operation }: NodeCall): boolean {
-    if (!isQuery) return false;
-    const { readFrom } = metadata;
-    const { serving } = this.#options;
-    if (typeof readFrom === "number") return serving.isOwner(partition);
-    if (readFrom !== "any" || this.#options.registry.isTransaction(functionName, operation))
-      return false;
-    return serving.replica(partition)?.reads.canRead(seen) === true;
-  }
-
-  unavailable(call: NodeCall): LatticeError {
-    const { functionName, key } = call;
-    const error = this.#options.server().unavailable(call, call.address);
-    return withDetails(error, { function: functionName, key });
-  }
-
-  isTurn(call: NodeCall): boolean {
-    return this.#options.server().isTurn(call);
-  }
-
-  submit(call: TurnRequest): SubmittedTurn {
-    return this.#options.turns().submit(call);
-  }
-
-  serve(message: CallMessage, call: NodeCall): CallUnderWay | undefined {
-    const answer = (end: ReplyMessage | FailureMessage): void => call.answered(end);
-    const origin = { node: this.self, answer, done: noop };
-    return this.#options.server().serve(message, origin, call.address, this.now());
-  }
-
-  send(node: NodeId, message: CallMessage, attempt: Attempt): number | undefined {
-    return this.#options.attempts.send(node, message, attempt);
-  }
-
-  inspectSent(id: number): boolean | Promise<boolean> {
-    return this.#options.attempts.inspect(id);
-  }
-
-  followSent(id: number, probe: Probe): Promise<Finding> {
-    return this.#options.attempts.follow(id, probe);
-  }
-
-  cancelSent(id: number): void {
-    this.#options.attempts.cancel(id);
-  }
-
-  settled(call: NodeCall): void {
-    this.#wheel.cancel(call);
-    const next = this.engine.end(call);
-    if (next === undefined) return;
-    // Deferring keeps the next call out of the ending turn, and the stack from growing with the
-    // queue.
-    this.timers.defer(() => {
-      next.restart();
-      this.#start(next);
-    });
-  }
-
   /**
    * Derives the deduplication identity of the next call (stage) in a `pipe` chain from that of the
    * current call.
    */
   nextStage({ metadata, settled }: CallMessage, timeoutMs: number): StageName {
     const { caller, number, path, endsAt } = metadata;
-    if (caller === "") return { ...this.#nextName(timeoutMs, true), numbers: this.engine };
+    if (caller === "") return { ...this.#nextName(timeoutMs, true), numbers: this.#engine };
     return { caller, number, endsAt, path: `${path}>`, numbers: { settled } };
   }
 
   /** Fails all open calls. Later calls fail immediately. */
   close(): void {
     this.#closed = true;
-    for (const call of this.engine.open()) {
+    for (const call of this.#engine.open()) {
       call.cancel(
-        new LatticeError("unavailable", `${this.self} is leaving`, { indeterminate: call.wasSent }),
+        new LatticeError("unavailable", `${this.#options.self} is leaving`, {
+          indeterminate: call.wasSent,
+        }),
       );
     }
-    this.#wheel.clear();
+    this.#services.wheel.clear();
   }
 
   #callFromHandle(call: HandleCall, behalf: Behalf): Promise<unknown> {
@@ -383,7 +260,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
         isQuery,
       ),
       timeoutMs,
-      numbers: isNumbered ? this.engine : noNumbers,
+      numbers: isNumbered ? this.#engine : noNumbers,
       isPiped: call.laterStages !== undefined,
       isOrdered: options.ordered,
       isRetry: false,
@@ -410,7 +287,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     const stop = (): void => {
       call.cancel(aborted(request, signal, call.wasSent && !call.isQuery));
     };
-    if (this.#begin(call) && !signal.aborted) this.#start(call);
+    if (this.#begin(call) && !signal.aborted) call.start();
     // Starting the call may have aborted the signal.
     if (signal.aborted) stop();
     else if (!call.isOver) stopListening = this.#aborts.add(signal, stop);
@@ -422,7 +299,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
    * @param isUnconnected whether the call is made for a caller that has no id or connection
    */
   #nextName(timeoutMs: number, isUnconnected = false): CallName {
-    const number = this.engine.nextNumber();
+    const number = this.#engine.nextNumber();
     const caller = isUnconnected ? this.id + unconnectedSuffix : this.id;
     return { caller, number, path: "", endsAt: this.endAfter(timeoutMs) };
   }

@@ -4,13 +4,14 @@ import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
-import { NodeCall, type NodeCallOwner } from "../../../src/runtime/calls/node-call.ts";
-import { noBytes } from "../../../src/model/empty.ts";
+import { NodeCall, type NodeCallServices } from "../../../src/runtime/calls/node-call.ts";
+import { noBytes, noop } from "../../../src/model/empty.ts";
 import { failureOf, lateFailure } from "../../../src/runtime/calls/served-call.ts";
 import type { NodeCallEnd } from "../../../src/runtime/calls/node-call-request.ts";
 import { plainMetadata } from "../../../src/model/call-metadata.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { limits } from "../../../src/model/limits.ts";
+import { DeadlineWheel } from "../../../src/platform/deadline-wheel.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { CallEngine } from "../../../src/routing/call-engine.ts";
 import type { CallMessage } from "../../../src/wire/messages.ts";
@@ -95,9 +96,9 @@ test("calls ask calls as deep as they may, also those of a client that has made 
 test("a call of a node that was refused keeps the age of its start over all attempts", async () => {
   const time = new VirtualTime({ seed: 24 });
   const sent: CallMessage[] = [];
-  const owner = ownerOf(time, sent);
+  const services = servicesOf(time, sent);
   const call = new NodeCall(
-    owner,
+    services,
     {
       functionName: "peer",
       key: "a",
@@ -134,9 +135,9 @@ test("a stage that comes too late gets no later end, because an earlier attempt 
   const time = new VirtualTime({ seed: 25 });
   const sent: CallMessage[] = [];
   const ends: NodeCallEnd[] = [];
-  const owner = ownerOf(time, sent);
+  const services = servicesOf(time, sent);
   const call = new NodeCall(
-    owner,
+    services,
     {
       functionName: "peer",
       key: "a",
@@ -158,28 +159,19 @@ test("a stage that comes too late gets no later end, because an earlier attempt 
   assert.ok(ends[0]?.type === "failed" && ends[0].error.indeterminate);
 });
 
-/** Sends everything to another node. */
-function ownerOf(time: VirtualTime, sent: CallMessage[]): NodeCallOwner {
-  return {
+/** The parts of a node that sends everything to another node. Its cluster time is 1 ms ahead. */
+function servicesOf(time: VirtualTime, sent: CallMessage[]): NodeCallServices {
+  const parts = {
     self: "n",
-    tableId: 0,
-    isTurn: () => true,
+    platform: { clock: time.clock, timers: time.timers },
     engine: new CallEngine(time.random, () => true),
-    timers: time.timers,
-    now: () => time.clock.now(),
-    giveAge: (call) => {
-      call.metadata = { ...call.metadata, ageTime: 1 + call.startedAt, ageId: "n:1" };
-    },
-    endAfter: (remainingMs) => remainingMs,
-    whenSplitOf: () => "serve",
-    chooseTarget: () => "other",
-    unavailable: () => assert.fail("there is a node"),
-    submit: () => assert.fail("it is not led here"),
-    serve: () => assert.fail("it is a turn and no more"),
-    send: (_node, message) => sent.push(message),
-    inspectSent: () => false,
-    followSent: () => Promise.resolve(null),
-    cancelSent: () => undefined,
-    settled: () => undefined,
+    wheel: new DeadlineWheel(time.clock, time.timers),
+    clusterClock: { reading: (now: number) => 1 + now },
+    registry: { runsAnywhere: () => false, whenSplitOf: () => "serve" },
+    serving: { isPrimary: () => false },
+    routes: { tableId: 0, primaryOf: () => "other" },
+    links: { link: () => ({}) },
+    attempts: { send: (_node: string, message: CallMessage) => sent.push(message), cancel: noop },
   };
+  return parts as unknown as NodeCallServices;
 }

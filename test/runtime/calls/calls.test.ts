@@ -194,8 +194,8 @@ void test("calls between nodes of one table do not make them compare tables", as
   const client = await cluster.client("client", ["a"], { direct: false });
   const key = cluster.keyLedBy("b");
   for (let i = 0; i < 20; i++) await cluster.settled(client.get("ledger", key).add(1));
-  const { caller } = cluster.node("b").parts;
-  assert.notEqual(caller.tableId, 0);
+  const { routes } = cluster.node("b").parts;
+  assert.notEqual(routes.tableId, 0);
   assert.equal(compared, 0);
   await cluster.end();
 });
