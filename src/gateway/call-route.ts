@@ -41,7 +41,7 @@ export async function answerCall(node: LatticeNode, request: AdmittedRequest): P
   }) as unknown as Operations;
   const options = callOptionsOf(http.headers);
   const called = options === undefined ? handle : handle.with(options);
-  if (options !== undefined) refuseIfStale(node.parts.calls, http, options);
+  if (options !== undefined) refuseIfStale(node.parts.foundation.platform, http, options);
   const { value, degraded } = await called[operation]!(input);
   return textAnswer(value, degraded);
 }

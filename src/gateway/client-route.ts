@@ -60,7 +60,8 @@ export async function answerClient(
   const { http, principal } = request;
   const attempt = attemptOf(await http.readBody(bodyBytesMax));
   const { functionName, operation } = attempt;
-  const { calls, clients, routes } = node.parts;
+  const { caller, clients, routes, turns } = node.parts;
+  const { clock } = node.parts.foundation.platform;
   clients.checkAccepting();
   checkKey(attempt.key);
   const entry = entryFor(catalogueEntry(routes, functionName), operation);
@@ -69,21 +70,21 @@ export async function answerClient(
   if (entry.stateless) checkStatelessCall(functionName, options);
   const isAgreed = attempt.kind === terms.kind && attempt.deadlineMs === terms.deadlineMs;
   const serve = () => clients.serveOne(callOf(attempt, options, principal.id), principal);
-  const arrivedAt = calls.now();
+  const arrivedAt = clock.now();
   const encoded = (answer?: HttpOutcome["answer"]): Uint8Array => {
-    const sample = attempt.takesSample ? sampleOf(answer, calls.now() - arrivedAt) : undefined;
+    const sample = attempt.takesSample ? sampleOf(answer, clock.now() - arrivedAt) : undefined;
     const outcome: HttpOutcome = {
       answer: answer && sample === undefined ? encodable(answer) : undefined,
       sample,
       terms,
       whenSplit: entry.whenSplit,
-      time: calls.knowsTime ? calls.endAfter(0) : 0,
+      time: caller.knowsTime ? caller.endAfter(0) : 0,
       principal: principal.id,
     };
     return encodeValue(checkValue(outcome, "answer"));
   };
   const answer = isAgreed
-    ? hangUps.limit(calls, { http, path: [functionName] }, serve)
+    ? hangUps.limit(turns, { http, path: [functionName] }, serve)
     : Promise.resolve(undefined);
   return answerWithBeats(timers, answer.then(encoded), attempt.beatMs);
 }

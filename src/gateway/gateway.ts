@@ -52,7 +52,7 @@ export class Gateway {
     this.#yjs = new YjsRoute(platform);
     const watches = new WatchRoute(platform);
     const events = new EventsRoute(platform);
-    const hangUps = new HangUps();
+    const hangUps = new HangUps(platform.clock);
     this.#add("fn", (node, request) => {
       const { length } = request.path;
       const [first, second = movedTokenSegment] = request.path;
@@ -67,7 +67,7 @@ export class Gateway {
       if (isOfEvents(node, request.path)) return events.answer(node, request);
       if (acceptsEvents(request.http)) return watches.follow(node, request);
       if (length === 2) return watches.state(node, request);
-      return hangUps.limit(node.parts.calls, request, () => answerCall(node, request));
+      return hangUps.limit(node.parts.turns, request, () => answerCall(node, request));
     });
     this.router.add("webhooks", (request) => this.#webhooks.answer(this.#started, request));
     this.router.add("healthz", (request) => {

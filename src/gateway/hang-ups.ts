@@ -4,7 +4,8 @@
  * gone. The limit is half the number of calls that were ahead of those callers.
  */
 import { LatticeError } from "../model/error.ts";
-import type { CallServer } from "../runtime/calls/call-server.ts";
+import type { Clock } from "../platform/platform.ts";
+import type { Turns } from "../runtime/turns/turns.ts";
 import type { HttpRequest } from "../transport/http.ts";
 
 /** The limit begins when hang-ups have outnumbered delivered answers by this much. */
@@ -14,7 +15,7 @@ const overloadMin = { aheadCount: 16, waitMs: 250 } as const;
 /** The limit ends when it has refused no call for this long. */
 const limitMs = 1_000;
 
-type Calls = Pick<CallServer, "now" | "backlogCount">;
+type Backlog = Pick<Turns, "backlogCount">;
 
 interface Request {
   readonly http: Pick<HttpRequest, "hasHungUp" | "headers">;
@@ -24,14 +25,19 @@ interface Request {
 export class HangUps {
   /** The functions that have unanswered calls. */
   readonly #functions = new Map<string, OpenCalls>();
+  readonly #clock: Pick<Clock, "now">;
+
+  constructor(clock: Pick<Clock, "now">) {
+    this.#clock = clock;
+  }
 
   /**
    * Answers a call, unless its function has too many.
    * @throws LatticeError `overloaded`
    */
-  async limit<T>(calls: Calls, { http, path }: Request, answer: () => Promise<T>): Promise<T> {
+  async limit<T>(turns: Backlog, { http, path }: Request, answer: () => Promise<T>): Promise<T> {
     const [functionName = ""] = path;
-    const open = this.#functions.get(functionName) ?? new OpenCalls(calls);
+    const open = this.#functions.get(functionName) ?? new OpenCalls(this.#clock, turns);
     const ended = open.admit(http);
     this.#functions.set(functionName, open);
     try {
@@ -44,13 +50,15 @@ export class HangUps {
 }
 
 class OpenCalls {
-  readonly #calls: Calls;
+  readonly #clock: Pick<Clock, "now">;
+  readonly #turns: Backlog;
   #openCount = 0;
   #hangUpCount = 0;
   #limit: { readonly count: number; endsAt: number } | undefined;
 
-  constructor(calls: Calls) {
-    this.#calls = calls;
+  constructor(clock: Pick<Clock, "now">, turns: Backlog) {
+    this.#clock = clock;
+    this.#turns = turns;
   }
 
   get isEmpty(): boolean {
@@ -59,7 +67,7 @@ class OpenCalls {
 
   /** Admits a call, and returns the function to call when it has ended. */
   admit(http: Request["http"]): () => void {
-    const now = this.#calls.now();
+    const now = this.#clock.now();
     if (this.#limit !== undefined && now > this.#limit.endsAt) this.#limit = undefined;
     if (this.#limit !== undefined && this.#openCount >= this.#limit.count) {
       this.#limit.endsAt = now + limitMs;
@@ -77,9 +85,9 @@ class OpenCalls {
   }
 
   #hungUp(aheadCount: number, arrivedAt: number): void {
-    const now = this.#calls.now();
+    const now = this.#clock.now();
     const hasWaited = aheadCount >= overloadMin.aheadCount && now - arrivedAt >= overloadMin.waitMs;
-    if (!hasWaited || this.#calls.backlogCount === 0 || ++this.#hangUpCount < hangUpsMin) return;
+    if (!hasWaited || this.#turns.backlogCount === 0 || ++this.#hangUpCount < hangUpsMin) return;
     this.#hangUpCount = 0;
     const count = Math.min(aheadCount / 2, this.#limit?.count ?? Infinity);
     this.#limit = { count, endsAt: now + limitMs };

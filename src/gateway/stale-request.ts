@@ -5,7 +5,7 @@
  */
 import type { CallOptions } from "../definition/calling/call-options.ts";
 import { LatticeError } from "../model/error.ts";
-import type { CallServer } from "../runtime/calls/call-server.ts";
+import type { NodePlatform } from "../platform/platform.ts";
 import type { HttpRequest } from "../transport/http.ts";
 
 /** Shorter stalls, such as garbage collections, are too common to refuse calls on suspicion. */
@@ -13,12 +13,13 @@ const stallMsMin = 500;
 
 /** @throws LatticeError `overloaded` */
 export function refuseIfStale(
-  calls: Pick<CallServer, "now" | "unreadMs">,
+  { clock, loopDelay }: Pick<NodePlatform, "clock" | "loopDelay">,
   http: Pick<HttpRequest, "ageMsMax">,
   { timeoutMs, idempotencyKey }: CallOptions,
 ): void {
   if (timeoutMs === undefined) return;
-  const waitedMsMax = Math.min(calls.unreadMs(calls.now(), timeoutMs), http.ageMsMax ?? 0);
+  const unreadMs = loopDelay.unreadMs?.(clock.now(), timeoutMs) ?? 0;
+  const waitedMsMax = Math.min(unreadMs, http.ageMsMax ?? 0);
   if (waitedMsMax < Math.max(timeoutMs, stallMsMin)) return;
   const why = `this node has stalled for longer than the call's timeout of ${timeoutMs} ms`;
   // An earlier request with the same idempotency key may have run.

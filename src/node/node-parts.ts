@@ -63,7 +63,7 @@ import { PeerBook } from "../runtime/partitions/peer-book.ts";
 import type { PartitionEvents } from "../runtime/partitions/partition-events.ts";
 import { Partitions } from "../runtime/partitions/partitions.ts";
 import { RunningHandlers } from "../runtime/partitions/running-handlers.ts";
-import type { ConnectionCalls } from "../runtime/clients/connection-calls.ts";
+import type { ConnectionCalls, ConnectionServices } from "../runtime/clients/connection-calls.ts";
 import { ClientSessions } from "../runtime/clients/client-sessions.ts";
 import type { DiskEvents } from "../runtime/disk/node-disk.ts";
 import { Housekeeping } from "../runtime/scheduler/housekeeping.ts";
@@ -426,7 +426,7 @@ export class NodeParts {
     this.turns.stop();
     this.caller.close();
     this.outbox.stop();
-    this.calls.close();
+    this.calls.waiting.close();
     this.clients.close();
     this.cluster.stop();
     this.partitions.stop();
@@ -566,7 +566,7 @@ export class NodeParts {
       },
       changed: (partition) => {
         this.clients.tableChanged();
-        this.calls.partitionChanged(partition);
+        this.calls.waiting.changed(partition);
       },
     });
   }
@@ -644,7 +644,6 @@ export class NodeParts {
     return new CallServer({
       ...this.#around(),
       clock,
-      loopDelay: this.foundation.platform.loopDelay,
       timers,
       tracer,
       turns,
@@ -686,13 +685,16 @@ export class NodeParts {
     });
   }
 
-  #makeClients(): ClientSessions {
+  get connectionServices(): ConnectionServices {
     const { platform, identity } = this.foundation;
+    const { calls, turns, caller } = this;
+    return { self: identity.id, platform, calls, turns, caller };
+  }
+
+  #makeClients(): ClientSessions {
     return new ClientSessions({
-      self: identity.id,
-      platform,
+      ...this.connectionServices,
       routes: this.routes,
-      calls: this.calls,
       access: this.foundation.access,
       hooks: this.hooks,
       isOpen: () => this.isOpen,

@@ -5,10 +5,10 @@ import { HangUps } from "../../src/gateway/hang-ups.ts";
 /** Admits 400 calls and ends 200 a second later, of which the second half have hung up. */
 async function afterHangUps(backlogCount: number) {
   let now = 0;
-  const hangUps = new HangUps();
-  const calls = { now: () => now, backlogCount };
+  const hangUps = new HangUps({ now: () => now });
+  const turns = { backlogCount };
   const call = (name: string, hasHungUp = false, answer = Promise.resolve()) =>
-    hangUps.limit(calls, { http: { hasHungUp, headers: {} }, path: [name] }, () => answer);
+    hangUps.limit(turns, { http: { hasHungUp, headers: {} }, path: [name] }, () => answer);
   const ends: (() => void)[] = [];
   const open = Array.from({ length: 400 }, (_, at) =>
     call("busy", at >= 100 && at < 200, new Promise((end) => ends.push(end))),

@@ -34,7 +34,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       if (parts.partitions.intake.isBehind) parts.tellIfBehind(peer.id);
       parts.hooks.tellNode({ type: "linked", node: peer.id });
       parts.partitions.linkUp(processId(peer.id, peer.boot));
-      parts.calls.linksChanged();
+      parts.calls.waiting.changedAll();
       if (isNew) askForLeads(parts);
     },
     linkDown: (peer) => {

@@ -76,8 +76,7 @@ function connectionCallsOf(parts: NodeParts, node: NodeId): ConnectionCalls {
   if (inFlight === undefined) {
     inFlight = new ConnectionCalls({
       node,
-      self: parts.foundation.identity.id,
-      server: parts.calls,
+      services: parts.connectionServices,
       send: (message) => parts.links.send(node, "data", message),
       hasRoom: () => parts.links.roomFor(node) !== "full",
     });

@@ -11,7 +11,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       roleChanged(parts, partition, change);
     },
     committed: (partition, entities) => {
-      if (!parts.partitions.isPrimary(partition)) parts.calls.partitionChanged(partition);
+      if (!parts.partitions.isPrimary(partition)) parts.calls.waiting.changed(partition);
       parts.commits.committed(partition, entities);
     },
     committedAlone: (partition, entity) => {
@@ -49,7 +49,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
     stamped: (from, time) => {
       parts.clockWatch.observe(nodeOf(from), time);
     },
-    isAwaited: (partition) => parts.calls.isAwaited(partition),
+    isAwaited: (partition) => parts.calls.waiting.isAwaited(partition),
     roomFor: (to) => parts.links.roomFor(nodeOf(to)),
     send: (to, message) =>
       parts.links.send(nodeOf(to), "data", { type: "replication", from: parts.self, to, message }),
@@ -97,7 +97,7 @@ function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChang
     }
   }
   parts.commits.reset(partition, serving === "primary");
-  parts.calls.partitionChanged(partition);
+  parts.calls.waiting.changed(partition);
   if (primary !== "") parts.bootstrap.found();
 }
 

@@ -12,7 +12,7 @@ import { limits } from "../../model/limits.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { Registry } from "../registry/registry.ts";
-import type { Clock, LoopDelay, Span, Timers, Tracer } from "../../platform/platform.ts";
+import type { Clock, Span, Timers, Tracer } from "../../platform/platform.ts";
 import { spanOf } from "../../platform/traced-call.ts";
 import { decideForward } from "../../routing/forward-decision.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
@@ -54,7 +54,6 @@ export interface CallServerOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly loopDelay: LoopDelay;
   readonly tracer: Tracer | undefined;
   readonly addresses: Addresses;
   readonly registry: Registry;
@@ -69,10 +68,7 @@ export interface CallServerOptions {
   readonly requests: Pick<NodeRequests, "serve">;
   /** The number of owners per partition, when the cluster has enough nodes. */
   readonly replicas: number;
-  readonly caller: StageCaller & {
-    readonly knowsTime: boolean;
-    endAfter(remainingMs: number): number;
-  };
+  readonly caller: StageCaller;
   /** Whether this node has created or found its cluster. */
   hasCluster(): boolean;
   /** Called when a call shows that `node` uses a different routing table. */
@@ -82,8 +78,9 @@ export interface CallServerOptions {
 export class CallServer {
   readonly #options: CallServerOptions;
   readonly #isLinked = (node: NodeId): boolean => this.#options.links.link(node) !== undefined;
-  readonly #waiting: WaitingCalls;
   readonly #shared: SharedRuns;
+  /** The calls that wait for their partition to get a primary. */
+  readonly waiting: WaitingCalls;
   /** Serves queries that read from several owners (`readFrom: n`). */
   readonly newestReads: NewestReads;
   /** Serves chains of calls (`pipe`). */
@@ -100,13 +97,13 @@ export class CallServer {
     this.#shared = new SharedRuns(options.clock);
     this.newestReads = new NewestReads({
       ...options,
-      askHere: (call, origin) => this.serve(call, origin, undefined, this.now()),
+      askHere: (call, origin) => this.serve(call, origin, undefined, options.clock.now()),
     });
     this.pipes = new Pipes({
       ...options,
-      run: (call, origin) => this.serve(call, origin, undefined, this.now()),
+      run: (call, origin) => this.serve(call, origin, undefined, options.clock.now()),
     });
-    this.#waiting = new WaitingCalls({
+    this.waiting = new WaitingCalls({
       primaryOf: (partition) => options.routes.primaryOf(partition),
       clock: options.clock,
       timers: options.timers,
@@ -115,69 +112,6 @@ export class CallServer {
         this.#fail(call, origin, error ?? this.unavailable(call, address));
       },
     });
-  }
-
-  /** The number of calls that are waiting for their partition to get a primary. */
-  get waitingCount(): number {
-    return this.#waiting.count;
-  }
-
-  /** The number of calls that are waiting for the event loop. */
-  get backlogCount(): number {
-    return this.#options.turns.backlogCount;
-  }
-
-  /** The longest time that input which is read now may have waited because this node stalled. */
-  unreadMs(now: number, timeoutMs: number): number {
-    return this.#options.loopDelay.unreadMs?.(now, timeoutMs) ?? 0;
-  }
-
-  isAwaited(partition: PartitionId): boolean {
-    return this.#waiting.isAwaited(partition);
-  }
-
-  /**
-   * Retries a partition's waiting calls after its primary, or this node's role in it, has changed.
-   */
-  partitionChanged(partition: PartitionId): void {
-    this.#waiting.changed(partition);
-  }
-
-  /** Retries all waiting calls, because a new link may lead to their primary. */
-  linksChanged(): void {
-    this.#waiting.changedAll();
-  }
-
-  close(): void {
-    this.#waiting.close();
-  }
-
-  /** Marks the start of calls that arrived in one frame, whose usage is measured together. */
-  beginFrame(): void {
-    this.#options.turns.meter.beginFrame();
-  }
-
-  /**
-   * Stops measuring resource usage for the calls that arrived in one network frame, after all of
-   * them have been served.
-   */
-  endFrame(): void {
-    this.#options.turns.meter.endFrame();
-  }
-
-  /** The time of the monotonic clock, in milliseconds. */
-  now(): number {
-    return this.#options.clock.now();
-  }
-
-  /** Whether this node's clock is synchronized with the cluster's. */
-  get knowsTime(): boolean {
-    return this.#options.caller.knowsTime;
-  }
-
-  /** Converts a call's remaining time into a deadline in cluster time. */
-  endAfter(remainingMs: number): number {
-    return this.#options.caller.endAfter(remainingMs);
   }
 
   /**
@@ -269,7 +203,8 @@ export class CallServer {
     if (this.#options.registry.isTransaction(functionName, operation)) return false;
     const { serving } = this.#options;
     if (serving.replica(partition)?.reads.canRead(seen) === true) return true;
-    if (seen !== undefined && !isCompared) catchUp(serving, partition, seen, this.now());
+    if (seen !== undefined && !isCompared)
+      catchUp(serving, partition, seen, this.#options.clock.now());
     return false;
   }
 
@@ -324,7 +259,7 @@ export class CallServer {
       return this.#run(inFull, address, origin, arrivedAt);
     }
     const held = serving.isOwner(partition)
-      ? this.#waiting.hold(inFull, origin, address)
+      ? this.waiting.hold(inFull, origin, address)
       : undefined;
     if (held === undefined) this.#fail(call, origin, this.unavailable(call, address));
     return held;
@@ -334,7 +269,7 @@ export class CallServer {
   #serveWaiting(waiting: WaitingCall): CallUnderWay | undefined {
     const { serving } = this.#options;
     const { origin, address } = waiting;
-    const now = this.now();
+    const now = this.#options.clock.now();
     const call = waiting.remaining(now);
     if (serving.isPrimary(address.partition) || this.#canRead(call, address.partition)) {
       return this.#run(call, address, origin, now);
@@ -368,11 +303,11 @@ export class CallServer {
         return this.#forward(call, partition, decision.to, origin);
       case "local": {
         if (serving.isServing(partition)) {
-          return this.#run(call, address, origin, this.now());
+          return this.#run(call, address, origin, this.#options.clock.now());
         }
         // A read that any owner can answer should rather go to another one.
         const mayWait = call.metadata.readFrom !== "any";
-        const held = waiting ?? (mayWait ? this.#waiting.hold(call, origin, address) : undefined);
+        const held = waiting ?? (mayWait ? this.waiting.hold(call, origin, address) : undefined);
         if (held === undefined) this.#fail(call, origin, this.unavailable(call, address, mayWait));
         else if (waiting === undefined) serving.hurry(partition);
         return held;

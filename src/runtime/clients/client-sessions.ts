@@ -5,9 +5,8 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import type { NodeId } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
-import type { Platform, Timer } from "../../platform/platform.ts";
+import type { Timer } from "../../platform/platform.ts";
 import type { MessageChannel, MessageHandlers } from "../../transport/message-channel.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { encodeTable, type EncodedTable } from "../../wire/codecs/encoded-table.ts";
@@ -28,10 +27,9 @@ import {
 import type { HookLists } from "../hooks.ts";
 import { anybody, type Access } from "./access.ts";
 import { ClientLogin } from "./client-login.ts";
-import type { CallServer } from "../calls/call-server.ts";
 import { failureOf } from "../calls/served-call.ts";
 import type { Routes } from "../cluster/routes.ts";
-import { ConnectionCalls } from "./connection-calls.ts";
+import { ConnectionCalls, type ConnectionServices } from "./connection-calls.ts";
 import type { ConnectedClient } from "./connected-client.ts";
 
 /**
@@ -43,11 +41,8 @@ export const slowClientResyncBytes = 4 * 1024 * 1024;
 /** Changes to the routing table within this time are sent to each client as one message. */
 const tableDebounceMs = 20;
 
-export interface ClientSessionsOptions {
-  readonly self: NodeId;
-  readonly platform: Platform;
+export interface ClientSessionsOptions extends ConnectionServices {
   readonly routes: Routes;
-  readonly calls: CallServer;
   readonly access: Access;
   readonly hooks: Pick<HookLists, "onMessage" | "onConnection">;
   /** Whether the node accepts clients yet. */
@@ -94,9 +89,9 @@ export class ClientSessions {
    * of a call, so a retry after a long sleep could outlast the call's record.
    */
   tellTime(): void {
-    const { calls } = this.#options;
-    if (this.#untimed.size === 0 || !calls.knowsTime) return;
-    const time = calls.endAfter(0);
+    const { caller } = this.#options;
+    if (this.#untimed.size === 0 || !caller.knowsTime) return;
+    const time = caller.endAfter(0);
     for (const { channel } of this.#untimed) channel.send({ type: "time", time });
     this.#untimed.clear();
   }
@@ -135,7 +130,7 @@ export class ClientSessions {
 
   /** Serves one call of a client that has no connection. Its caller name is not checked. */
   serveOne(call: CallMessage, principal: Principal): Promise<ReplyMessage | FailureMessage> {
-    const { self, calls: server } = this.#options;
+    const { self } = this.#options;
     return new Promise((resolve) => {
       const send = (answer: Message): undefined => {
         this.#singles.delete(end);
@@ -148,8 +143,7 @@ export class ClientSessions {
       };
       const inFlight = new ConnectionCalls({
         node: "",
-        self,
-        server,
+        services: this.#options,
         send,
         hasRoom: () => true,
         caller: call.metadata.caller,
@@ -205,7 +199,7 @@ export class ClientSessions {
     principal: Principal,
     made?: (session: Session) => void,
   ): MessageHandlers | undefined {
-    const { self, calls } = this.#options;
+    const { self } = this.#options;
     if (this.#sessions.size >= limits.connectionsMax) {
       const message = `${self} has ${limits.connectionsMax} connections: try another node`;
       channel.send({ type: "refused", code: "overloaded", message });
@@ -236,8 +230,7 @@ export class ClientSessions {
       hasAnswered: true,
       inFlight: new ConnectionCalls({
         node: "",
-        self,
-        server: calls,
+        services: this.#options,
         send: (message) => write(channel, message),
         hasRoom: () => channel.hasRoom(),
       }),

@@ -17,10 +17,13 @@ import type {
   InspectMessage,
   ReplyMessage,
 } from "../../wire/messages.ts";
+import type { NodePlatform } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Principal } from "../../model/principal.ts";
 import { anybody } from "./access.ts";
 import type { CallServer } from "../calls/call-server.ts";
+import type { NodeCaller } from "../calls/node-caller.ts";
+import type { Turns } from "../turns/turns.ts";
 import type { Finding, Probe } from "../turns/ports.ts";
 import { socketWaitMs } from "./socket-wait.ts";
 import { reserved } from "../operations.ts";
@@ -41,10 +44,18 @@ interface HeldCall {
   readonly arrivedAt: number;
 }
 
+/** The parts of a node that the calls of all its connections use. */
+export interface ConnectionServices {
+  readonly self: NodeId;
+  readonly platform: NodePlatform;
+  readonly calls: CallServer;
+  readonly turns: Pick<Turns, "meter" | "backlogCount">;
+  readonly caller: Pick<NodeCaller, "knowsTime" | "endAfter">;
+}
+
 export class ConnectionCalls implements Origin {
   readonly node: NodeId;
-  readonly #self: NodeId;
-  readonly #server: CallServer;
+  readonly #services: ConnectionServices;
   readonly #send: (message: Answer) => LatticeError | undefined;
   readonly #hasRoom: () => boolean;
   #underWay = new TransientMap<number, CallUnderWay>();
@@ -66,8 +77,7 @@ export class ConnectionCalls implements Origin {
   constructor(options: {
     /** The node that the calls come from, or "" for a client. */
     readonly node: NodeId;
-    readonly self: NodeId;
-    readonly server: CallServer;
+    readonly services: ConnectionServices;
     /** Sends an answer, or returns the error that prevents it. */
     readonly send: (message: Answer) => LatticeError | undefined;
     /** Whether the connection can accept more answers. If not, `drained` is called once it can. */
@@ -77,8 +87,7 @@ export class ConnectionCalls implements Origin {
   }) {
     this.#trustedCaller = options.caller ?? "";
     this.node = options.node;
-    this.#self = options.self;
-    this.#server = options.server;
+    this.#services = options.services;
     this.#send = options.send;
     this.#hasRoom = options.hasRoom;
     this.#bound = this.node === "" ? limits.callsPerConnectionMax : limits.callsPerNodeMax;
@@ -90,37 +99,41 @@ export class ConnectionCalls implements Origin {
 
   /** Serves calls that arrived in one frame. */
   serveAll(calls: readonly CallMessage[]): void {
-    this.#server.beginFrame();
-    let arrivedAt = this.#server.now();
+    const { calls: server, platform, turns } = this.#services;
+    turns.meter.beginFrame();
+    let arrivedAt = platform.clock.now();
     try {
       for (const call of calls) {
-        const { servedCount } = this.#server;
+        const { servedCount } = server;
         this.serve(call, arrivedAt);
         // Reads the clock again, so that the next call is not charged for the time that this one
         // took.
-        if (this.#server.servedCount === servedCount) arrivedAt = this.#server.now();
+        if (server.servedCount === servedCount) arrivedAt = platform.clock.now();
       }
     } finally {
-      this.#server.endFrame();
+      turns.meter.endFrame();
     }
   }
 
   /** Serves one call, unless it is refused or must wait until the caller has read earlier answers. */
-  serve(call: CallMessage, arrivedAt = this.#server.now()): void {
-    const unreadMs = this.#server.unreadMs(arrivedAt, call.timeoutMs);
-    const waitedMs = unreadMs === 0 ? 0 : socketWaitMs(call, unreadMs, this.#server.endAfter(0));
+  serve(call: CallMessage, arrivedAt = this.#services.platform.clock.now()): void {
+    const { self, platform, caller } = this.#services;
+    const unreadMs = platform.loopDelay.unreadMs?.(arrivedAt, call.timeoutMs) ?? 0;
+    const waitedMs = unreadMs === 0 ? 0 : socketWaitMs(call, unreadMs, caller.endAfter(0));
     if (waitedMs === 0) this.#admit(call, arrivedAt);
     else if (waitedMs < call.timeoutMs) {
       this.#admit(copyCall(call, call.id, call.timeoutMs - waitedMs), arrivedAt);
-    } else this.answer(lateFailure(call.id, this.#server.endAfter(0), this.#self));
+    } else this.answer(lateFailure(call.id, caller.endAfter(0), self));
   }
 
   #admit(call: CallMessage, arrivedAt: number): void {
     // Nodes do not wait for room as clients do, so their bursts are bounded by the backlog.
-    const bound = this.node === "" ? this.#bound : this.#bound + this.#server.backlogCount;
+    const bound = this.node === "" ? this.#bound : this.#bound + this.#services.turns.backlogCount;
     const isInUse = this.#underWay.get(call.id) !== undefined;
     if (isInUse || this.count >= bound) {
-      this.answer(failureOf(call.id, isInUse ? idInUse(call.id) : this.#tooMany(), this.#self));
+      this.answer(
+        failureOf(call.id, isInUse ? idInUse(call.id) : this.#tooMany(), this.#services.self),
+      );
       return;
     }
     if (this.#mustHold()) {
@@ -130,7 +143,7 @@ export class ConnectionCalls implements Origin {
     const underWay =
       this.node === ""
         ? this.#serveClient(call, arrivedAt)
-        : this.#server.serve(call, this, undefined, arrivedAt);
+        : this.#services.calls.serve(call, this, undefined, arrivedAt);
     if (underWay !== undefined) this.#underWay.set(call.id, underWay);
   }
 
@@ -140,7 +153,7 @@ export class ConnectionCalls implements Origin {
       this.#check(call);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
-      this.answer(failureOf(call.id, error, this.#self));
+      this.answer(failureOf(call.id, error, this.#services.self));
       return undefined;
     }
     const { metadata } = call;
@@ -148,23 +161,23 @@ export class ConnectionCalls implements Origin {
     // A client is one hop away, whatever it says. If it does not know the cluster's time, this node
     // sets the end of its call.
     const isTimed = metadata.endsAt > 0 || metadata.caller === "";
-    const endsAt = isTimed ? metadata.endsAt : this.#server.endAfter(call.timeoutMs);
+    const endsAt = isTimed ? metadata.endsAt : this.#services.caller.endAfter(call.timeoutMs);
     const leg =
       call.hop === 1 && isTimed ? call : { ...call, hop: 1, metadata: { ...metadata, endsAt } };
     if (endsAt > this.#latestEnd) {
-      this.#latestEnd = this.#server.endAfter(endsAheadMsMax);
-      if (endsAt > this.#latestEnd && this.#server.knowsTime) {
-        this.answer(lateFailure(call.id, this.#server.endAfter(0), this.#self));
+      this.#latestEnd = this.#services.caller.endAfter(endsAheadMsMax);
+      if (endsAt > this.#latestEnd && this.#services.caller.knowsTime) {
+        this.answer(lateFailure(call.id, this.#services.caller.endAfter(0), this.#services.self));
         return undefined;
       }
     }
-    return this.#server.serve(leg, this, undefined, arrivedAt);
+    return this.#services.calls.serve(leg, this, undefined, arrivedAt);
   }
 
   #check(call: CallMessage): void {
     checkClientCall(call, this.#trustedCaller);
-    if (isInternalName(call.operation)) this.#server.checkInternal(call, this.principal);
-    else if (!mayCallAll(this.principal)) this.#server.checkGrants(call, this.principal);
+    if (isInternalName(call.operation)) this.#services.calls.checkInternal(call, this.principal);
+    else if (!mayCallAll(this.principal)) this.#services.calls.checkGrants(call, this.principal);
   }
 
   #mustHold(): boolean {
@@ -181,7 +194,7 @@ export class ConnectionCalls implements Origin {
     const held = this.#held;
     this.#held = [];
     for (const { call, arrivedAt } of held) {
-      const now = this.#server.now();
+      const now = this.#services.platform.clock.now();
       const timeoutMs = Math.max(0, call.timeoutMs - (now - arrivedAt));
       this.#admit(copyCall(call, call.id, timeoutMs), now);
     }
@@ -216,7 +229,7 @@ export class ConnectionCalls implements Origin {
     const payload = message.type === "reply" ? message.value : message.data;
     this.#answeredBytes += payload.length + answerBytes;
     const error = this.#send(message);
-    if (error !== undefined) this.#send(unsendable(message, error, this.#self));
+    if (error !== undefined) this.#send(unsendable(message, error, this.#services.self));
   }
 
   done(id: number): void {
@@ -228,7 +241,7 @@ export class ConnectionCalls implements Origin {
     return new LatticeError(
       "overloaded",
       `${this.#bound} calls are in flight on this connection: wait for answers`,
-      { node: this.#self, retryAfterMs },
+      { node: this.#services.self, retryAfterMs },
     );
   }
 }

@@ -39,7 +39,7 @@ export async function startGrid() {
   const given = { ledger, desk };
   const { functions } = checkNodeOptions({ functions: given, listen: { port: 7400 } });
   await cluster.form(hosts, { functions, partitionCount: 8 });
-  const hangUps = new HangUps();
+  const hangUps = new HangUps(cluster.time.clock);
 
   /** Answers like a node behind a proxy that passes on only whole answers. */
   async function ask(host: string, body: Uint8Array, principal = guest) {

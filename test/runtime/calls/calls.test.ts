@@ -136,7 +136,7 @@ void test("a call that arrives while its primary is dead waits for the next one"
   // One attempt, as a client without any retries makes it.
   const answer = await callRaw(cluster, peer, { key, input: encodeValue(3) });
   assert.equal(answer.type, "reply", JSON.stringify(answer));
-  assert.equal(cluster.node("a").parts.calls.waitingCount, 0);
+  assert.equal(cluster.node("a").parts.calls.waiting.count, 0);
   await cluster.end();
 });
 

@@ -161,7 +161,7 @@ test("a node that is no owner passes it on to one, and hops stay few", async () 
 
 test("handlers run on the primary, whatever a foreign caller asks for", async () => {
   const { cluster, key } = await Stage.of(7);
-  const { calls, partitions } = cluster.node("b").parts;
+  const { calls, caller, foundation, partitions } = cluster.node("b").parts;
   const answers: unknown[] = [];
   const call = (count: ReaderCount | 1, operation: string): CallMessage =>
     callMessage({
@@ -171,19 +171,19 @@ test("handlers run on the primary, whatever a foreign caller asks for", async ()
       timeoutMs: 1_000,
       caller: "me",
       number: count,
-      endsAt: calls.endAfter(5_000),
+      endsAt: caller.endAfter(5_000),
       readFrom: count,
       input: encodeValue(2),
     });
   const origin = { node: "", answer: (end: unknown) => answers.push(end), done: () => undefined };
   for (const count of [1, 3] as const)
-    calls.serve(call(count, "add"), origin, undefined, calls.now());
+    calls.serve(call(count, "add"), origin, undefined, foundation.platform.clock.now());
   await cluster.until("both ran", () => answers.length === 2);
   assert.equal(
     await cluster.settled(cluster.node("a").get<typeof functions.ledger>("ledger", key).total()),
     4,
   );
-  calls.serve(call(3, "nothing"), origin, undefined, calls.now());
+  calls.serve(call(3, "nothing"), origin, undefined, foundation.platform.clock.now());
   assert.match(JSON.stringify(answers[2]), /not_found/);
   await cluster.end();
 });

@@ -143,7 +143,7 @@ test("what is no chain of handlers is refused before anything took effect", asyn
 test("what a foreign client sends for a chain is checked", async () => {
   const cluster = new VirtualCluster(7);
   await cluster.form(["a"]);
-  const { calls } = cluster.node("a").parts;
+  const { calls, foundation } = cluster.node("a").parts;
   const answers: string[] = [];
   const origin = {
     node: "",
@@ -152,7 +152,7 @@ test("what a foreign client sends for a chain is checked", async () => {
   };
   const send = (input: Value): void => {
     const call = callMessage({ piped: true, input: encodeValue(input) });
-    calls.serve(call, origin, undefined, calls.now());
+    calls.serve(call, origin, undefined, foundation.platform.clock.now());
   };
   const step = ["ledger", "k", "add"];
   const wrong: Value[] = [

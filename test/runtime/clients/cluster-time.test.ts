@@ -5,7 +5,7 @@ import { openStage } from "../turns/stage.ts";
 
 test("a client that has connected before its node knew the time is told it later", async (t) => {
   const { cluster, time, done } = await openStage(t, {}, { ids: ["a"] });
-  const knowsTime = t.mock.getter(cluster.running()[0]!.parts.calls, "knowsTime", () => false);
+  const knowsTime = t.mock.getter(cluster.running()[0]!.parts.caller, "knowsTime", () => false);
   const learn = t.mock.method(ClusterTime.prototype, "learn");
   await done(cluster.connect(["a"]));
   await time.sleep(2_000);

@@ -308,12 +308,13 @@ test("a wrong clock takes no time from a call", () => {
 });
 
 test("an HTTP call is refused after a stall only if its own timeout may have passed", () => {
-  const calls = { now: () => 0, unreadMs: () => 60_000 };
+  const clock = { now: () => 0, wallNow: () => 0 };
+  const platform = { clock, loopDelay: { takeP99: () => 0, unreadMs: () => 60_000 } };
   const hurried = { timeoutMs: 500 };
-  assert.throws(() => refuseIfStale(calls, { ageMsMax: 600 }, hurried), { code: "overloaded" });
-  refuseIfStale(calls, { ageMsMax: 2 }, hurried);
-  refuseIfStale(calls, {}, hurried);
-  refuseIfStale(calls, { ageMsMax: Infinity }, {});
+  assert.throws(() => refuseIfStale(platform, { ageMsMax: 600 }, hurried), { code: "overloaded" });
+  refuseIfStale(platform, { ageMsMax: 2 }, hurried);
+  refuseIfStale(platform, {}, hurried);
+  refuseIfStale(platform, { ageMsMax: Infinity }, {});
 });
 
 test("a full backlog is worked off at once, and refuses calls if that takes long", () => {
