@@ -425,6 +425,13 @@ export class HookLists {
     return undefined;
   }
 
+  /** Runs code of a turn. If the code is a user's, it runs inside `aroundHandler`. */
+  runHandler<A>(turn: Turn, run: (turn: Turn, argument: A) => unknown, argument: A): unknown {
+    const { aroundHandler } = this;
+    if (aroundHandler === undefined || turn.operation.isInternal) return run(turn, argument);
+    return aroundHandler(turn, run, argument);
+  }
+
   tellNode(event: NodeChange): void {
     for (const onNode of this.onNode) onNode(event);
   }

@@ -2,7 +2,9 @@
  * Schedules all function calls on this node. Handlers run one at a time per entity, in order of
  * arrival; queries take no lock.
  *
- *     submit ─▶ backlog ─▶ queue of its entity ─▶ run (`turn-runner.ts`) ─▶ replicate ─▶ settle
+ *     submit ─▶ backlog ─▶ queue of its entity ─▶ run ─▶ replicate ─▶ settle
+ *
+ * `turn-runner.ts` runs a turn, and `turn-answers.ts` waits for its copies.
  *
  * A call runs at once unless another is running synchronously, turns are paused, or they have spent
  * their slice of the event loop. Then it waits in the backlog (`backlog.ts`), and is refused if it
@@ -52,7 +54,8 @@ import {
   type TurnRequest,
 } from "./turn-request.ts";
 import { RecordedSpan, spanBelow } from "./turn-span.ts";
-import { TurnRunner, type TurnEnds } from "./turn-runner.ts";
+import type { TurnEnds } from "./turn-answers.ts";
+import { TurnRunner } from "./turn-runner.ts";
 import { isUpgraded, type TurnServices } from "./turn-services.ts";
 import { KeyLocks } from "./key-locks.ts";
 import { isWaitingRoot, KeyShedding } from "./key-shedding.ts";
@@ -326,9 +329,9 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   confirmed(turn: Turn, confirmation: Confirmation): void {
     const { part } = turn;
-    if (part?.isRoot === true)
-      part.confirmed(confirmation, this.#runner.confirmed.bind(this.#runner, turn));
-    else this.#runner.confirmed(turn, confirmation);
+    const { answers } = this.#runner;
+    if (part?.isRoot === true) part.confirmed(confirmation, answers.confirmed.bind(answers, turn));
+    else answers.confirmed(turn, confirmation);
   }
 
   /** Ends a turn with an error, unless it has committed or ended already. */

@@ -1,0 +1,309 @@
+/**
+ * Answers a turn whose operation has run: commits its change, waits until enough copies hold what it
+ * wrote or read, and then runs its `ctx.afterCommit`.
+ */
+import { majority, type Acks } from "../../model/acks.ts";
+import { isThenable } from "../../model/any-realm.ts";
+import { noBytes } from "../../model/empty.ts";
+import type { LatticeError } from "../../model/error.ts";
+import { labelFor, withSearched, type SeenPosition } from "../../model/log-position.ts";
+import type { Logger } from "../../platform/platform.ts";
+import type { StateCommit } from "../../state/commit.ts";
+import { sessionLimitWarning, warnOnce } from "../diagnostics/warn-once.ts";
+import type { HookLists, Prelude } from "../hooks.ts";
+import type { TurnMeter } from "../metering/turn-meter.ts";
+import type { EntityAddress } from "./entity-address.ts";
+import type { Confirmation, TurnOutcome } from "./ports.ts";
+import type { Change, Transactions } from "./transaction.ts";
+import * as failures from "./turn-failures.ts";
+import { failed } from "./turn-failures.ts";
+import { turnLogger } from "./turn-log.ts";
+import type { TurnServices } from "./turn-services.ts";
+import type { ConfirmingAnswer, Turn, TurnPhase } from "./turn.ts";
+
+/** What running and answering a turn report to `Turns`, which imports both and so cannot be named. */
+export interface TurnEnds {
+  readonly isStopped: boolean;
+  /** Reports the outcome of a turn, exactly once. */
+  settle(turn: Turn, outcome: TurnOutcome): void;
+  /** Reports that a turn is about to fail because of a held key. Its call may get a successor. */
+  metHeldKey(turn: Turn, held: EntityAddress): void;
+  /** Reports that a turn has run and is waiting for replication. */
+  isConfirming(turn: Turn): void;
+  /**
+   * Runs `prelude`, a preparatory call such as `onExpire`, on the turn's entity, and then starts
+   * `turn` again.
+   */
+  runFirst(turn: Turn, prelude: Prelude): void;
+  /**
+   * Meters the parts of a turn that run outside the runner's `begin`, `complete` and `fail`
+   * methods.
+   */
+  readonly meter: Pick<TurnMeter, "run" | "failures">;
+}
+
+export type HowAnswered = Pick<ConfirmingAnswer, "fromDedupe" | "hasEffects">;
+
+export class TurnAnswers {
+  readonly #services: TurnServices;
+  readonly #hooks: HookLists;
+  readonly #ends: TurnEnds;
+  readonly #transactions: Transactions;
+
+  constructor(
+    services: TurnServices,
+    hooks: HookLists,
+    ends: TurnEnds,
+    transactions: Transactions,
+  ) {
+    this.#services = services;
+    this.#hooks = hooks;
+    this.#ends = ends;
+    this.#transactions = transactions;
+  }
+
+  /** Answers a query without replication, if enough copies hold its key. Returns whether it did. */
+  atOnce(turn: Turn, value: Uint8Array): boolean {
+    const { address, batch } = turn.request;
+    const { opened } = address;
+    const isServed = opened !== undefined && opened.leadership === turn.leadership;
+    if (!isServed || batch !== undefined || mustBeFresh(turn) || this.#ends.isStopped) return false;
+    const copies = opened.copiesForRead(turn.acks === 1 ? this.#confirmAcks(turn) : turn.acks);
+    if (copies === 0) return false;
+    this.#hooks.of(turn.operation.function).afterTurn(turn);
+    this.#ends.settle(turn, {
+      type: "ok",
+      value,
+      copies,
+      synced: opened.isDurable,
+      degraded: turn.hasDegradedRead,
+      fromDedupe: false,
+      isUnchanged: false,
+      seen: seenBy(turn, this.#services),
+    });
+    return true;
+  }
+
+  /**
+   * Commits the turn's change, if any, and answers the caller once enough copies hold the state
+   * that the turn wrote or read.
+   */
+  whenConfirmed(
+    turn: Turn,
+    value: Uint8Array,
+    commit: Change | undefined,
+    { fromDedupe, hasEffects }: HowAnswered,
+  ): void {
+    const hasCommit = commit !== undefined;
+    turn.answer = { value, error: undefined, fromDedupe, hasEffects, hasCommit, isDurable: false };
+    this.#hold(turn, commit);
+  }
+
+  /**
+   * Fails a turn with `error`, but only after the state that the turn read is replicated, because
+   * the error depends on that state.
+   */
+  failWhenConfirmed(
+    turn: Turn,
+    error: LatticeError,
+    commit: StateCommit | undefined,
+    hasEffects: boolean,
+  ): void {
+    const hasCommit = commit !== undefined;
+    const value = noBytes;
+    turn.answer = { value, error, fromDedupe: false, hasEffects, hasCommit, isDurable: false };
+    this.#hold(turn, commit);
+  }
+
+  #hold(turn: Turn, commit: Change | undefined): void {
+    // A page that cannot be read stops the node within a handler, which may have caught the error.
+    if (this.#ends.isStopped) {
+      this.#ends.settle(turn, failed(failures.stopped(turn)));
+      return;
+    }
+    turn.enter("confirming");
+    turn.request.batch?.ran(turn.answer!.error);
+    try {
+      if (!this.#commitsWithOthers(turn, commit)) this.#commitOrConfirm(turn, commit);
+    } catch (error) {
+      this.#log(turn).error("a turn could not be committed", { error });
+      this.#end(turn, indeterminate(turn, "its commit failed; its outcome is unknown"));
+    }
+    this.#hooks.of(turn.operation.function).afterTurn(turn);
+    if (isInPhase(turn, "confirming")) this.#ends.isConfirming(turn);
+  }
+
+  #commitsWithOthers(turn: Turn, own: Change | undefined): boolean {
+    const { part } = turn;
+    if (part?.isRoot !== true || turn.answer!.error !== undefined) return false;
+    return part.commit(
+      own === undefined ? [] : Array.isArray(own) ? own : [own],
+      this.#commitAcks(turn),
+    );
+  }
+
+  #commitOrConfirm(turn: Turn, commit: Change | undefined): void {
+    if (commit !== undefined) this.#commit(turn, commit);
+    else if (turn.heldBy > 0)
+      turn.confirmed({ type: "ok", copies: turn.heldBy, synced: false, degraded: false });
+    else this.#confirm(turn);
+  }
+
+  /** Waits until enough copies hold the state that a turn without a commit has read. */
+  #confirm(turn: Turn): void {
+    const { store, settings } = this.#services;
+    const { address } = turn.request;
+    let acks = this.#confirmAcks(turn);
+    if (acks === "durable" && turn.operation.isQuery && store.readsDurably?.(address) === true) {
+      turn.answer!.isDurable = true;
+      acks = majority(settings.replicas);
+    }
+    if (mustBeFresh(turn)) store.confirmTerm(address, acks, turn);
+    else store.confirm(address, acks, turn);
+  }
+
+  #commit(turn: Turn, change: Change): void {
+    const acks = this.#commitAcks(turn);
+    if (Array.isArray(change)) this.#transactions.commit(turn, change, acks);
+    else this.#services.store.commit(turn.request.address, change, acks, turn);
+  }
+
+  /** Answers a turn once enough copies hold what it wrote or read, or the outcome is unknown. */
+  confirmed(turn: Turn, confirmation: Confirmation): void {
+    const { answer } = turn;
+    if (answer === undefined) return;
+    const { value, error, fromDedupe, hasEffects, hasCommit } = answer;
+    if (confirmation.type === "ok") {
+      const { copies, synced, degraded } = confirmation;
+      if (error !== undefined) this.#end(turn, { type: "failed", error, hadEffects: hasEffects });
+      else
+        this.#end(turn, {
+          type: "ok",
+          value,
+          copies,
+          synced: synced || answer.isDurable,
+          degraded: degraded || turn.hasDegradedRead,
+          fromDedupe,
+          isUnchanged: !hasEffects,
+          seen: seenBy(turn, this.#services),
+        });
+      if (turn.hasAfterCommit && error === undefined) this.#afterCommit(turn);
+    } else if (hasCommit || (error === undefined && !turn.operation.isQuery)) {
+      this.#end(turn, indeterminate(turn, unconfirmed));
+    } else {
+      this.#end(turn, failed(failures.unstableAnswer(turn, "not confirmed in time")));
+    }
+  }
+
+  /**
+   * Returns the acknowledgments that a turn without a commit waits for. `acks: 1` is replaced by
+   * the node's default: it waives replication only for a call's own change, not for other calls'
+   * changes that the turn has read.
+   */
+  #confirmAcks(turn: Turn): Acks {
+    return turn.acks === 1 ? this.#services.settings.acksDefault : this.#commitAcks(turn);
+  }
+
+  /**
+   * Returns the acknowledgments that a commit waits for. For queries and outbox calls, `"durable"`
+   * falls back to the node's default if too few owners have disks. A linearizable commit needs a majority.
+   */
+  #commitAcks(turn: Turn): Acks {
+    const { store, settings } = this.#services;
+    const { acks, operation, request } = turn;
+    const isLinearizable = acks === 1 && request.metadata.readFrom === "linearizable";
+    if (isLinearizable && !operation.isQuery && !operation.isInternal)
+      return majority(settings.replicas);
+    const isModest = acks === "durable" && (operation.isQuery || request.metadata.outbox);
+    return isModest && !store.writesDisks(request.address) ? settings.acksDefault : acks;
+  }
+
+  #end(turn: Turn, outcome: TurnOutcome): void {
+    if (turn.phase === "confirming") this.#ends.settle(turn, outcome);
+  }
+
+  #afterCommit(turn: Turn): void {
+    if (turn.part?.isRoot === false) turn.part.afterCommit(() => this.#runAfterCommit(turn));
+    else this.#runAfterCommit(turn);
+  }
+
+  #runAfterCommit(turn: Turn): void {
+    for (const run of turn.afterCommit) {
+      try {
+        const result: unknown = this.#ends.meter.run(turn, () =>
+          this.#hooks.runHandler(turn, () => run(), undefined),
+        );
+        if (!isThenable(result)) continue;
+        Promise.resolve(result).catch((error: unknown) => {
+          failures.logThrown(this.#log(turn), "ctx.afterCommit failed", error);
+        });
+      } catch (error) {
+        failures.logThrown(this.#log(turn), "ctx.afterCommit failed", error);
+      }
+    }
+  }
+
+  #log(turn: Turn): Logger {
+    return turnLogger(turn, this.#services.platform.logger);
+  }
+}
+
+const unconfirmed =
+  "it ran, but too few copies confirmed it in time: its outcome is unknown; a protected retry is safe";
+
+function indeterminate(turn: Turn, message: string): TurnOutcome {
+  return failed(failures.turnError(turn, "indeterminate", message));
+}
+
+/** Checks a turn's phase without type narrowing, since any call may have changed the phase. */
+export function isInPhase(turn: Turn, phase: TurnPhase): boolean {
+  return turn.phase === phase;
+}
+
+const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
+
+/**
+ * Whether a turn that commits nothing must prove, before answering, that this node was still the
+ * primary when the call arrived. Linearizable calls and transactions must. So must nested calls in a
+ * session: they do not know what the session has seen, and could otherwise return older state.
+ */
+function mustBeFresh({ request, operation }: Turn): boolean {
+  const { readFrom, inSession, chain } = request.metadata;
+  if (readFrom === "linearizable") return true;
+  if (operation.isTransaction === true && !operation.isQuery) return true;
+  return inSession && chain.length > 0;
+}
+
+/**
+ * Returns the log positions that a turn's answer reflects, for the caller's session. If the answer
+ * will be compared with those of other replicas, two extra positions come first: that of the state
+ * which was read, and that of the latest change of owners.
+ */
+function seenBy(turn: Turn, { store, platform }: TurnServices): readonly SeenPosition[] {
+  const { standing, seenByAsks } = turn;
+  const { address, metadata } = turn.request;
+  if (standing === undefined && !metadata.inSession) return nothingSeen;
+  const { partition } = address;
+  const marks = standing === undefined ? [] : [standing.shown, standing.ownersSetAt];
+  const first = marks.map((mark) => ({ partition, mark }));
+  if (!metadata.inSession) return first;
+  if (turn.omitsSeen) warnOnce(platform.logger, address.functionName, sessionLimitWarning);
+  const called = seenByAsks.filter((one) => !turn.hasOnlySearched(one.partition));
+  const searched = seenByAsks.filter((one) => turn.hasOnlySearched(one.partition));
+  return withSearched([...first, ...ownPosition(turn, store), ...called], searched);
+}
+
+/**
+ * Returns where the turn's key last changed. If a majority has confirmed the turn, this is the end of
+ * the log instead, which covers whatever the session has forgotten about the partition.
+ */
+function ownPosition(turn: Turn, store: TurnServices["store"]): SeenPosition[] {
+  const { address, metadata } = turn.request;
+  const { partition } = address;
+  const isConfirmed =
+    metadata.readFrom === "linearizable" && !turn.operation.isInternal && turn.part === undefined;
+  const end = isConfirmed ? store.standingOf(address)?.shown : undefined;
+  if (end !== undefined) return [{ partition, mark: end }, labelFor(partition, "confirmed")];
+  const mark = store.logPositionOf(address);
+  return mark === undefined ? [] : [{ partition, mark }];
+}
