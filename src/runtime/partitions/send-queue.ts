@@ -52,7 +52,10 @@ export class SendQueue {
   /** The timer that checks again whether waiting pieces may leave. */
   retry: Timer | undefined = undefined;
   readonly window = new PieceWindow();
-  #small: OutgoingEntry[] = [];
+  /** The small messages, already divided into batches. */
+  #small: OutgoingEntry[][] = [];
+  /** The size of the last of those batches. */
+  #lastBytes = 0;
   /** Each partition's first large message or transfer, and all its later messages. */
   readonly #held = new Map<PartitionId, Held[]>();
   /** The transfer that has begun. There is only one, as the receiver holds its pieces in memory. */
@@ -60,7 +63,8 @@ export class SendQueue {
   #isTransfersTurn = false;
 
   get count(): number {
-    let count = this.#small.length;
+    let count = 0;
+    for (const batch of this.#small) count += batch.length;
     for (const held of this.#held.values()) count += held.length;
     return count;
   }
@@ -84,8 +88,16 @@ export class SendQueue {
 
   push(entry: OutgoingEntry): void {
     const isBehind = this.#held.size > 0 && this.holds(entry.partition);
-    if (isBehind || sizeOf(entry.message) > largeBytes) this.pushLarge(entry);
-    else this.#small.push(entry);
+    const bytes = sizeOf(entry.message);
+    if (isBehind || bytes > largeBytes) return this.pushLarge(entry);
+    const last = this.#small.at(-1);
+    if (last !== undefined && this.#lastBytes < messageBytes) {
+      last.push(entry);
+      this.#lastBytes += bytes;
+    } else {
+      this.#small.push([entry]);
+      this.#lastBytes = bytes;
+    }
   }
 
   pushLarge(item: Held): void {
@@ -115,12 +127,7 @@ export class SendQueue {
 
   /** Removes a batch of small messages. */
   takeSmall(): readonly OutgoingEntry[] {
-    const small = this.#small;
-    let end = 0;
-    for (let bytes = 0; end < small.length && bytes < messageBytes; end++)
-      bytes += sizeOf(small[end]!.message);
-    this.#small = end === small.length ? [] : small.slice(end);
-    return end === small.length ? small : small.slice(0, end);
+    return this.#small.shift() ?? [];
   }
 
   /**
