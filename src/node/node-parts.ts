@@ -620,6 +620,7 @@ export class NodeParts {
         hasDisk,
       }),
       calls: this.caller,
+      watchedCalls: () => this.hooks.watchedCalls,
       moves: this.running,
       background: this.background,
       upgrade: this.upgrade,

@@ -18,7 +18,7 @@ import { Operations, type InternalOperation } from "./operations.ts";
 import type { CodeSwitch, NextCode, Preparation } from "./registry/next-code.ts";
 import type { RegisteredFunction } from "./registry/registry.ts";
 import type { EntityAddress, OpenEntity } from "./turns/entity-address.ts";
-import type { Store, TurnOutcome } from "./turns/ports.ts";
+import type { Calls, Store, TurnOutcome } from "./turns/ports.ts";
 import type { OwnCall } from "./turns/turn-request.ts";
 import type { Turn } from "./turns/turn.ts";
 
@@ -44,6 +44,8 @@ export interface Hooks extends Partial<Callbacks> {
   readonly keeper?: Keeper;
   /** Runs transactions. Only one feature may have this hook. */
   readonly transactor?: Transactor;
+  /** Makes the nested calls of watched queries. Only one feature may have this hook. */
+  readonly watchedCalls?: Calls;
 }
 
 export interface Transactor {
@@ -361,6 +363,7 @@ export class HookLists {
   aroundHandler: AroundHandler | undefined = undefined;
   keeper: Keeper | undefined = undefined;
   transactor: Transactor | undefined = undefined;
+  watchedCalls: Calls | undefined = undefined;
   readonly #features: Hooks[] = [];
   readonly #optional: NonNullable<Hooks["ifUsed"]>[] = [];
   /** The joined hooks for each `hookChoice`, which has one bit for each of `#optional`. */
@@ -407,6 +410,7 @@ export class HookLists {
     this.aroundHandler ??= hooks.aroundHandler;
     this.keeper ??= hooks.keeper;
     this.transactor ??= hooks.transactor;
+    this.watchedCalls ??= hooks.watchedCalls;
     for (const name of callbackNames) {
       if (hooks[name] !== undefined)
         (this[name] as { push(hook: unknown): void }).push(hooks[name]);

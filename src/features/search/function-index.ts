@@ -7,7 +7,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { Entity } from "../../state/entity.ts";
-import type { ReadTag } from "../watch/tracking/requests.ts";
+import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { Backlog } from "./ahead/backlog.ts";
 import type { Standby } from "./ahead/standby.ts";
 import type { Twin } from "./ahead/twin.ts";

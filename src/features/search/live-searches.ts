@@ -6,7 +6,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { failedOutcome } from "../watch/query-outcome.ts";
 import type { Selection } from "../watch/subscriptions/selection.ts";
 import type { QueryOutcome } from "../watch/subscriptions/watchers.ts";
-import type { ReadTag } from "../watch/tracking/requests.ts";
+import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";

@@ -12,7 +12,7 @@ import {
   type OpenChange,
   type OpenChanges,
 } from "../transactions/open-changes.ts";
-import type { ReadTag } from "../watch/tracking/requests.ts";
+import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import type { FunctionIndex, Reading } from "./function-index.ts";
 import type { Indexes } from "./indexes.ts";

@@ -10,7 +10,7 @@ import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
-import type { ReadTag } from "../watch/tracking/requests.ts";
+import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { answerTo, TotalMerger, type Part } from "./query/answer.ts";
 import { typeMismatch } from "./query/expected-types.ts";
 import { addLeftOut } from "./query/left-out.ts";

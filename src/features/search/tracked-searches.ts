@@ -6,7 +6,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { newJob } from "../../runtime/scheduler/scheduler.ts";
 import { watchFeature } from "../watch/feature.ts";
 import type { Interests } from "../watch/tracking/interests.ts";
-import type { ReadTag } from "../watch/tracking/requests.ts";
+import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import { SearchInterests, type SearchInterest } from "./query/interests.ts";
 import type { Row } from "./query/row.ts";

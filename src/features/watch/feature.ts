@@ -1,7 +1,7 @@
 /**
  * Watches: sends a subscriber a key's state or a query's result, followed by updates as it changes.
  */
-import type { PartitionId } from "../../model/ids.ts";
+import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";
@@ -9,13 +9,17 @@ import { anyPartition } from "./subscriptions/watchers.ts";
 import { EarlyAnswers } from "./tracking/early-answers.ts";
 import { Interests } from "./tracking/interests.ts";
 import { KeyInterests } from "./tracking/key-interests.ts";
+import { NestedQueries } from "./tracking/nested-queries.ts";
+import { unfollowed } from "./tracking/read-tags.ts";
 import {
+  changedOperation,
   heldOperation,
   owedOperation,
   releaseOperation,
   reportOperation,
-  unfollowed,
+  reuseOperation,
 } from "./tracking/requests.ts";
+import { reusingCalls } from "./tracking/reusing-calls.ts";
 import { servesDegraded } from "./confirm-primary.ts";
 import { adviseOnUnfollowed } from "./unfollowed-reads.ts";
 import { WatchServer } from "./watch-server.ts";
@@ -26,19 +30,32 @@ export const watchFeature = (runtime: Runtime) => {
   const { tracked } = server;
   const interests = new Interests(runtime);
   const keys = new KeyInterests(runtime, interests);
+  const nested = new NestedQueries(runtime, interests, server.tag);
   const early = new EarlyAnswers(runtime);
   /** The partitions in which this node may have served tracked reads. */
   const served = new Set<PartitionId>();
   interests.beforeCatchUp(() => early.announced());
+  const owedTo = (host: NodeId) => ({
+    ...interests.reportFor(host),
+    isDegraded: servesDegraded(runtime),
+  });
   return {
     server,
     interests,
+    nested,
+    watchedCalls: reusingCalls(runtime, nested),
     operations: {
       ...answering(reportOperation, ({ input }) => tracked.receive(input)),
-      ...answering(owedOperation, async ({ input }) => ({
-        ...(await interests.owedTo(input)),
-        isDegraded: servesDegraded(runtime),
-      })),
+      ...answering(owedOperation, async ({ input }) => {
+        await interests.catchUp();
+        interests.fireUntracked(input);
+        return owedTo(input);
+      }),
+      ...answering(changedOperation, async ({ input }) => {
+        await interests.catchUp();
+        return owedTo(input);
+      }),
+      ...answering(reuseOperation, ({ input }) => tracked.reuse(...input)),
       ...answering(heldOperation, ({ input }) => interests.reportFor(input)),
       ...answering(releaseOperation, ({ input }) => {
         interests.release(input);
@@ -93,5 +110,5 @@ export const watchFeature = (runtime: Runtime) => {
         ? "updates watched queries"
         : undefined,
     status: () => ({ watches: server.count }),
-  } satisfies Hooks & { server: WatchServer; interests: Interests };
+  } satisfies Hooks & { server: WatchServer; interests: Interests; nested: NestedQueries };
 };

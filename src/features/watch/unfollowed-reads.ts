@@ -4,7 +4,7 @@ import { splitEntityName } from "../../model/ids.ts";
 import { entityOf } from "../../runtime/context/call-chain.ts";
 import { advise } from "../../runtime/diagnostics/advice.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { unfollowed } from "./tracking/requests.ts";
+import { unfollowed } from "./tracking/read-tags.ts";
 
 /** Call this for each read of a key and each search. The call chain begins with the watched key. */
 export function adviseOnUnfollowed(

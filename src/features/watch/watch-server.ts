@@ -53,6 +53,8 @@ type WatchNews = SnapshotMessage | ChangeMessage | SyncedMessage | WatchEndMessa
 
 export class WatchServer {
   readonly tracked: TrackedQueries;
+  /** A prefix for versions and tags that is unique to this process. */
+  readonly tag: string;
   readonly #runtime: Runtime;
   readonly #watchers: Watchers;
   readonly #forwarded: ForwardedWatches;
@@ -70,6 +72,7 @@ export class WatchServer {
     this.#runtime = runtime;
     const { boot, platform, follow, defects } = runtime;
     const tag = `${boot.toString(36)}${platform.ids.unique().slice(0, 6)}`;
+    this.tag = tag;
     this.#forwarded = new ForwardedWatches({ tag, follow, send: this.#send });
     const expiry = new WatchedExpiry(runtime, (name) => this.changed(name));
     const state = new WatchedState(runtime, expiry);

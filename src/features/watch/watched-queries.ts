@@ -6,7 +6,7 @@ import type { Selection } from "./subscriptions/selection.ts";
 import type { Watchers, QueryOutcome } from "./subscriptions/watchers.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { queryOutcome } from "./query-outcome.ts";
-import { unfollowed, type ReadTag } from "./tracking/requests.ts";
+import { unfollowed, type ReadTag } from "./tracking/read-tags.ts";
 import { TrackedQueries } from "./tracking/tracked-queries.ts";
 import type { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherMetadata } from "./watcher-metadata.ts";
@@ -39,6 +39,7 @@ export class WatchedQueries {
     const { tag, watchers, answered, flushSoon } = options;
     this.tracked = new TrackedQueries(runtime, {
       tag,
+      mayReuse: (selection) => this.readsOthers(selection) && !this.#isTransaction(selection),
       run: (selection, readTag, done) => this.#run(selection, readTag, done),
       answered,
       invalidate: (selection) => {
@@ -49,10 +50,20 @@ export class WatchedQueries {
   }
 
   /** Whether a selection is a search, or a query that follows its reads. It may not have run yet. */
-  readsOthers({ target: { entity, field, query } }: Selection): boolean {
-    const registered = this.#runtime.registry.find(splitEntityName(entity).functionName);
-    const isTransaction = registered.operations.get(field)?.isTransaction === true;
-    return query && (this.runners.has(field) || isTransaction || followsReads(registered));
+  readsOthers(selection: Selection): boolean {
+    const { field, query } = selection.target;
+    const follows = followsReads(this.#functionOf(selection));
+    return query && (this.runners.has(field) || this.#isTransaction(selection) || follows);
+  }
+
+  #isTransaction(selection: Selection): boolean {
+    return (
+      this.#functionOf(selection).operations.get(selection.target.field)?.isTransaction === true
+    );
+  }
+
+  #functionOf({ target }: Selection): RegisteredFunction {
+    return this.#runtime.registry.find(splitEntityName(target.entity).functionName);
   }
 
   start(selection: Selection): void {

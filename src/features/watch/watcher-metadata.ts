@@ -4,7 +4,7 @@
  */
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import type { ReadTag } from "./tracking/requests.ts";
+import type { ReadTag } from "./tracking/read-tags.ts";
 
 interface WatcherMetadata extends CallMetadata {
   /** Whether the query has read its caller's principal. */

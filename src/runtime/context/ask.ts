@@ -201,7 +201,8 @@ function send(made: MadeAsk, request: AskRequest): void {
   const { turn, services, open } = made;
   if (turn.part !== undefined) open.call = turn.part.calls.ask(request, (end) => made.end(end));
   else {
-    open.call = services.calls.ask(request, (end) => {
+    const watched = isWatched(request) ? services.watchedCalls?.() : undefined;
+    open.call = (watched ?? services.calls).ask(request, (end) => {
       if (end.type === "ok") made.end(end);
       else void fail(made, request, end);
     });

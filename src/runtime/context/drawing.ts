@@ -16,6 +16,7 @@ const idLength = 21;
 export function drawTime(turn: Turn, services: TurnServices): number {
   const { store, platform } = services;
   const now = platform.clock.now();
+  if (turn.request.metadata.readTag !== "") turn.noteTimeRead();
   const time = hybridTimeToMs(turn.operation.isQuery ? store.timeAt(now) : store.hybridTime(now));
   return journalOf(turn, services)?.draws.time(time) ?? time;
 }

@@ -11,6 +11,8 @@ export interface TurnServices {
   readonly registry: Registry;
   readonly store: Store;
   readonly calls: Calls;
+  /** Returns what takes the place of `calls` for watched queries, if a feature provides that. */
+  readonly watchedCalls?: () => Calls | undefined;
   readonly values: ValueCodec;
   readonly platform: Omit<NodePlatform, "loopDelay">;
   readonly settings: TurnSettings;

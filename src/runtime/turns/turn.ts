@@ -760,6 +760,15 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.hasDegradedRead === true;
   }
 
+  noteTimeRead(): void {
+    this.#open().hasReadTime = true;
+  }
+
+  /** Whether a watched query, or a query that it calls, has used `ctx.now` in this turn. */
+  get hasReadTime(): boolean {
+    return this.#extras?.hasReadTime === true;
+  }
+
   get hasRefused(): boolean {
     return this.#extras?.refusal !== undefined;
   }
@@ -811,6 +820,7 @@ export class TurnExtras {
   readCount = 0;
   missedRead: LatticeError | undefined = undefined;
   hasDegradedRead = false;
+  hasReadTime = false;
   joined: Turn[] | undefined = undefined;
   part: TransactionPart | undefined = undefined;
   successor: Turn | undefined = undefined;

@@ -43,6 +43,8 @@ export interface Batch {
   readonly requester: Omit<Requester, "noteSeen">;
   /** The conditions by which the keys were found, if they were. */
   readonly where?: unknown;
+  /** For each key, the tag that replaces the requester's. Since protocol 15. */
+  readonly readTags?: readonly string[];
 }
 
 export type KeyOutcome =
@@ -132,6 +134,8 @@ export class BatchRun implements QuerySeries {
     if (isFull || at === this.#addresses.length || this.#openCount === queriesAtOnce)
       return undefined;
     const query = new KeyQuery(this.#addresses[at]!, this, this.#arrivedAt);
+    const readTag = this.batch.readTags?.[at];
+    if (readTag !== undefined) query.metadata = metadataFor({ ...this.batch.requester, readTag });
     this.#queries.push(query);
     this.#openCount += 1;
     return query;
@@ -267,7 +271,7 @@ export class KeyQuery implements TurnRequest, PlainValues {
   readonly address: EntityAddress;
   readonly operation: string;
   readonly input: Uint8Array;
-  readonly metadata: TurnRequest["metadata"];
+  metadata: TurnRequest["metadata"];
   readonly received = 0;
   readonly settled = 0;
   readonly retry = false;

@@ -9,6 +9,7 @@ import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import { plainBytes, resultOf } from "../../../runtime/turns/plain-result.ts";
 import { withoutStack } from "../../../runtime/turns/turn-failures.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
+import { isDivisible } from "../../watch/tracking/read-tags.ts";
 import {
   batchOperation,
   BatchRun,
@@ -20,6 +21,7 @@ import {
   type KeyOutcome,
   type Origin,
 } from "./batch.ts";
+import { ReusedKeys } from "./reused-keys.ts";
 
 export interface Results {
   readonly items: { readonly key: string; readonly result?: Value }[];
@@ -53,8 +55,12 @@ export async function gatherResults(
   gathering: Gathering,
   keys: readonly string[],
 ): Promise<Results> {
-  const [reads, answered] = beginReads(runtime, gathering, keys);
+  const reused = isDivisible(gathering.batch.requester.readTag)
+    ? await ReusedKeys.among(runtime, gathering, keys)
+    : undefined;
+  const [reads, answered] = beginReads(runtime, gathering, keys, reused);
   await answered;
+  if (reused) for (const { address, outcome } of new Set(reads)) reused.keep(address.key, outcome);
   // A page is retried as a whole instead, because a single call cannot check its conditions.
   if (gathering.origin === undefined && reads.some(isUnserved))
     await callUnserved(runtime, gathering, [...new Set(reads)].filter(isUnserved));
@@ -72,6 +78,7 @@ function beginReads(
   runtime: Runtime,
   gathering: Gathering,
   keys: readonly string[],
+  reused: ReusedKeys | undefined,
 ): [KeyRead[], Promise<unknown>] {
   const { routes, addresses } = runtime;
   const { functionName } = gathering.request;
@@ -82,14 +89,19 @@ function beginReads(
     const earlier = byKey?.get(key);
     if (earlier !== undefined) return earlier;
     const address = addresses.of(functionName, key);
-    const read = { address, outcome: undefined, isTaken: false };
+    const read = { address, outcome: reused?.outcomeOf(key), isTaken: false };
+    byKey?.set(key, read);
+    if (read.outcome !== undefined) return read;
     const node = routes.primaryOf(address.partition);
     if (byNode.get(node)?.push(read) === undefined) byNode.set(node, [read]);
-    byKey?.set(key, read);
     return read;
   });
   const asked: Promise<void>[] = [];
-  byNode.forEach((own, node) => asked.push(readAt(runtime, gathering, node, own)));
+  byNode.forEach((own, node) => {
+    const readTags = reused?.tagsOf(own.map(({ address }) => address.key));
+    const tagged = readTags ? { ...gathering, batch: { ...gathering.batch, readTags } } : gathering;
+    asked.push(readAt(runtime, tagged, node, own));
+  });
   return [reads, asked.length === 1 ? asked[0]! : Promise.all(asked)];
 }
 

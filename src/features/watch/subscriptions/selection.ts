@@ -76,6 +76,8 @@ export class Selection {
    */
   runCount = 0;
   shownRun = 0;
+  /** The number of the run that gives the newest watcher its first value. That run reuses nothing. */
+  firstRunOfNewest = 0;
   /** Whether the query has timed out since it last gave a result. */
   hasTimedOut = false;
   /** How many of those timeouts were caused by its own code, or that of a query that it calls. */

@@ -164,6 +164,7 @@ export class Watchers {
     const selection = this.#selectionOf(entity, target);
     // A query may read what it does not follow, or the news of a change may still be on its way.
     if (target.query) selection.isStale = true;
+    selection.firstRunOfNewest = selection.runCount + 1;
     const watch = { ...watcher, selection, fromRun: 0, isUrgent: true };
     this.#watchesOf(watch.link).set(watch.id, watch);
     selection.watchers.add(watch);

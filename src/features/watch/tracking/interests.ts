@@ -8,16 +8,8 @@ import type { Timer } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { mayBeAlive } from "./doubt.ts";
 import { Ledger } from "./ledger.ts";
-import {
-  gatherMs,
-  hostOf,
-  reportOperation,
-  requestOptions,
-  unfollowed,
-  type Cause,
-  type ReadTag,
-  type Report,
-} from "./requests.ts";
+import { hostOf, tagAbove, tagBelow, unfollowed, type Mark, type ReadTag } from "./read-tags.ts";
+import { gatherMs, reportOperation, requestOptions, type Cause, type Report } from "./requests.ts";
 
 /** A node holds one interest for this much of its heap, which is several times what one takes. */
 const heapBytesPerInterest = 2_048;
@@ -64,16 +56,20 @@ export class Interests {
    * Records an interest, which must happen no later than its read.
    * @param release is called once, possibly at once, when the interest is no longer needed
    * @param extraBytes the heap to set aside beyond that for a key's interest
+   * @param subject identifies the key or search, which counts once toward the limit of a run
    */
-  add(tag: ReadTag, release: () => void, extraBytes = 0): void {
+  add(tag: ReadTag, release: () => void, extraBytes = 0, subject: unknown = release): void {
     if (tag === unfollowed) return release();
     const { heapBytesMax, logger } = this.#runtime.platform;
     if (this.count * heapBytesPerInterest + this.#extraBytes < heapBytesMax) {
       this.#extraBytes += extraBytes;
-      this.#hold(tag, () => {
+      const host = this.#hostOf(tag);
+      const end = (): void => {
         this.#extraBytes -= extraBytes;
         release();
-      });
+      };
+      host.ledger.add(tag, end, subject);
+      this.#plan(host);
       return;
     }
     if (!this.#wasFull) logger.warn(fullWarning);
@@ -82,13 +78,21 @@ export class Interests {
     this.fireLater(tag);
   }
 
-  #hold(tag: ReadTag, release: () => void): void {
+  /** Holds something other than an interest, until its tag is fired or the host no longer needs it. */
+  hold(tag: ReadTag, release: () => void): void {
     const host = this.#hostOf(tag);
-    host.ledger.add(tag, release);
+    host.ledger.hold(tag, release);
     this.#plan(host);
   }
 
-  /** Has a run repeated, and releases all its interests on this node. */
+  /** Tells the host of something that limits the reuse of a nested query's result. */
+  mark(tag: ReadTag, mark: Mark): void {
+    if (tagAbove(tag) === undefined) return;
+    const marked = tagBelow(tag, mark);
+    if (!this.#hostOf(tag).ledger.has(marked)) this.hold(marked, () => undefined);
+  }
+
+  /** Has a run repeated, and releases all that this node holds under the tag. */
   fire(tag: ReadTag, cause: Cause = "changed"): void {
     if (tag === unfollowed) return;
     const host = this.#hostOf(tag);
@@ -101,7 +105,8 @@ export class Interests {
     if (tag === unfollowed || this.#firingLater.has(tag)) return;
     this.#firingLater.add(tag);
     const timer = this.#runtime.scheduler.after(readAgainMs, () => this.fire(tag));
-    this.#hold(tag, () => {
+    this.mark(tag, "(untracked)");
+    this.hold(tag, () => {
       timer.cancel();
       this.#firingLater.delete(tag);
     });
@@ -132,11 +137,14 @@ export class Interests {
     this.#beforeCatchUp.push(examine);
   }
 
-  /** Returns the report that covers all commits so far. */
-  async owedTo(node: NodeId): Promise<Report> {
+  /** Fires the tags that the commits so far concern. */
+  async catchUp(): Promise<void> {
     for (const examine of this.#beforeCatchUp) await examine();
+  }
+
+  /** Has the runs of a host repeated at once that were to be repeated after a pause. */
+  fireUntracked(node: NodeId): void {
     for (const tag of this.#firingLater) if (hostOf(tag) === node) this.fire(tag);
-    return this.reportFor(node);
   }
 
   reportFor(node: NodeId): Report {
@@ -157,10 +165,10 @@ export class Interests {
   #plan(host: Host): void {
     const { ledger } = host;
     if (host.isReporting) return;
-    if (ledger.isUrgent) this.#reportSoon(host);
+    if (ledger.isUrgent || ledger.fillsReport) this.#reportSoon(host);
     else if (ledger.hasNews)
       host.timer ??= this.#runtime.scheduler.after(gatherMs, () => this.#reportSoon(host));
-    else if (ledger.interestCount === 0) this.#forget(host);
+    else if (ledger.isEmpty) this.#forget(host);
   }
 
   #reportSoon(host: Host): void {

@@ -7,7 +7,7 @@ import type { Entity } from "../../../state/entity.ts";
 import { WatchedExpiry } from "../watched-expiry.ts";
 import { noteEndOfRun } from "../watcher-metadata.ts";
 import type { Interests } from "./interests.ts";
-import type { ReadTag } from "./requests.ts";
+import type { ReadTag } from "./read-tags.ts";
 
 export class KeyInterests {
   readonly #interests: Interests;
@@ -26,12 +26,13 @@ export class KeyInterests {
     if (tags.has(tag)) return;
     this.#readers.set(name, tags.add(tag));
     this.#expiry.show(entity);
-    this.#interests.add(tag, () => {
+    const release = (): void => {
       tags.delete(tag);
       if (tags.size > 0) return;
       this.#readers.delete(name);
       this.#expiry.forget(name);
-    });
+    };
+    this.#interests.add(tag, release, 0, name);
   }
 
   changed(name: EntityName): void {
@@ -43,6 +44,7 @@ export class KeyInterests {
   settled(turn: Turn, outcome: TurnOutcome): void {
     const { metadata } = turn.request;
     if (metadata.readTag === "") return;
+    if (turn.hasReadTime) this.#interests.mark(metadata.readTag, "(time)");
     if (!noteEndOfRun(turn) && turn.wasStuck) this.#interests.fire(metadata.readTag, "stuck");
     // A query may catch the failure of a read that no node has recorded. And a node without a
     // majority may never learn that others serve its keys.

@@ -4,18 +4,30 @@
  */
 import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
-import { tagsAtOnce, type Cause, type ReadTag, type Report } from "./requests.ts";
+import { runOf, type ReadTag } from "./read-tags.ts";
+import { tagsAtOnce, type Cause, type Report } from "./requests.ts";
 
 export class Ledger {
-  /** The functions that release the interests of each run. */
+  /** The functions that release what is held under each tag. */
   readonly #held = new Map<ReadTag, (() => void)[]>();
   readonly #unreported = new Set<ReadTag>();
   readonly #stale = new Map<ReadTag, Cause>();
+  /** How many interests each run has in each key or search. Nested queries may read the same key. */
+  readonly #reads = new Map<string, Map<unknown, number>>();
   #doubtCount = 0;
   #interestCount = 0;
 
   get interestCount(): number {
     return this.#interestCount;
+  }
+
+  get isEmpty(): boolean {
+    return this.#held.size === 0;
+  }
+
+  /** Whether there is enough to fill a report, so that waiting gathers nothing more. */
+  get fillsReport(): boolean {
+    return this.#unreported.size >= tagsAtOnce;
   }
 
   /** Whether the host may be showing an outdated result. */
@@ -27,15 +39,35 @@ export class Ledger {
     return this.isUrgent || this.#unreported.size > 0;
   }
 
-  add(tag: ReadTag, release: () => void): void {
+  /** Holds an interest in a key or search, which `subject` identifies. */
+  add(tag: ReadTag, release: () => void, subject: unknown): void {
+    const run = runOf(tag);
+    const counts = this.#reads.get(run) ?? new Map<unknown, number>();
+    this.#reads.set(run, counts.set(subject, (counts.get(subject) ?? 0) + 1));
+    this.#interestCount += 1;
+    this.hold(tag, () => {
+      const left = counts.get(subject)! - 1;
+      if (left > 0) counts.set(subject, left);
+      else counts.delete(subject);
+      if (counts.size === 0) this.#reads.delete(run);
+      this.#interestCount -= 1;
+      release();
+    });
+    if (counts.size > limits.watchedReadsMax) this.fire(tag, "too_large");
+  }
+
+  has(tag: ReadTag): boolean {
+    return this.#held.has(tag);
+  }
+
+  /** Holds anything until its tag is fired or released. */
+  hold(tag: ReadTag, release: () => void): void {
     let releases = this.#held.get(tag);
     if (releases === undefined) {
       this.#held.set(tag, (releases = []));
       this.#unreported.add(tag);
     }
     releases.push(release);
-    this.#interestCount += 1;
-    if (releases.length > limits.watchedReadsMax) this.fire(tag, "too_large");
   }
 
   fire(tag: ReadTag, cause: Cause): void {
@@ -52,7 +84,6 @@ export class Ledger {
       const releases = this.#held.get(tag) ?? [];
       this.#held.delete(tag);
       this.#unreported.delete(tag);
-      this.#interestCount -= releases.length;
       for (const release of releases) release();
     }
   }

@@ -1,20 +1,7 @@
 /** What nodes exchange to track the reads of watched queries. All requests are safe to repeat. */
 import type { NodeId } from "../../../model/ids.ts";
 import type { RequestName } from "../../../runtime/operations.ts";
-
-/** Identifies one run of a watched query, and its host: the node that runs it. */
-export type ReadTag = string;
-
-/** The tag of all runs whose reads are not followed. It has no host. */
-export const unfollowed: ReadTag = "@";
-
-export function readTagOf(run: string, host: NodeId): ReadTag {
-  return `${run}@${host}`;
-}
-
-export function hostOf(tag: ReadTag): NodeId {
-  return tag.slice(tag.indexOf("@") + 1);
-}
+import type { ReadTag } from "./read-tags.ts";
 
 /**
  * Why a node no longer tracks a run: what it read has changed, or is too much, or a query that it
@@ -26,7 +13,7 @@ export type Cause = "changed" | "too_large" | "stuck";
 export interface Report {
   readonly from: NodeId;
   readonly stale: readonly (readonly [ReadTag, Cause])[];
-  /** The runs that the node has begun to track, so that the host can release them. */
+  /** The tags that the node has begun to hold, so that the host can release them. */
   readonly held: readonly ReadTag[];
   /** Unless this is 0, any run that has read from the node may be stale. */
   readonly doubtCount: number;
@@ -37,6 +24,13 @@ export const reportOperation: RequestName<Report, readonly ReadTag[]> = "(reads-
 /** Asks a node for the report that it owes the given host, and whether it serves any key degraded. */
 export const owedOperation: RequestName<NodeId, Report & { readonly isDegraded: boolean }> =
   "(reads-owed)";
+/** Like `owedOperation`, but a run with an untracked read still waits its second. Since protocol 15. */
+export const changedOperation: typeof owedOperation = "(reads-changed)";
+/** Asks a host which results a caller may reuse, and makes those part of its run. Since protocol 15. */
+export const reuseOperation: RequestName<
+  readonly [caller: ReadTag, results: readonly ReadTag[]],
+  readonly boolean[]
+> = "(reads-reuse)";
 /** Asks a node for its report to the given host as it stands. */
 export const heldOperation: RequestName<NodeId, Report> = "(reads-held)";
 /** Tells a node that runs are over. */
@@ -47,3 +41,10 @@ export const requestOptions = { timeoutMs: 10_000 };
 export const tagsAtOnce = 4_096;
 /** How long requests wait that are not urgent, or have failed. */
 export const gatherMs = 250;
+/** How long a host waits for all nodes' reports, before a run does without earlier results. */
+export const reuseWaitMs = 250;
+
+/** Whether a report holds all that its node has to tell. */
+export function isWhole({ held, stale }: Report): boolean {
+  return held.length < tagsAtOnce && stale.length < tagsAtOnce;
+}

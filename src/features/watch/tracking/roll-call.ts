@@ -4,7 +4,7 @@
  */
 import type { NodeId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
-import { heldOperation, requestOptions, tagsAtOnce, type Report } from "./requests.ts";
+import { heldOperation, isWhole, requestOptions, type Report } from "./requests.ts";
 
 /** The least pause between two rounds of questions, for each node that is asked. */
 const pausePerNodeMs = 25;
@@ -52,7 +52,6 @@ export class RollCall {
     this.#asking.delete(node);
     if (report === undefined) return;
     this.#receive(report);
-    const isWhole = report.held.length < tagsAtOnce && report.stale.length < tagsAtOnce;
-    if (isWhole) this.#answered.set(node, count);
+    if (isWhole(report)) this.#answered.set(node, count);
   }
 }

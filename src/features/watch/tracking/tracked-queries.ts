@@ -1,25 +1,31 @@
 /**
  * The host's side of read tracking: gives each run of a watched query a tag, and makes the query's
- * selection stale when a node reports that tag, or when a report may have been lost.
+ * selection stale when a node reports something that the run has used, or when a report may have been
+ * lost. It also tells the callers of nested queries which earlier results they may reuse.
  */
 import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Selection } from "../subscriptions/selection.ts";
 import type { QueryOutcome } from "../subscriptions/watchers.ts";
+import { CatchUp, type CaughtUp } from "./catch-up.ts";
 import { Doubt } from "./doubt.ts";
+import { newSeries, seriesOf, type ReadTag } from "./read-tags.ts";
+import { ReadTree } from "./read-tree.ts";
 import {
+  changedOperation,
   gatherMs,
   owedOperation,
-  readTagOf,
   releaseOperation,
   requestOptions,
+  reuseWaitMs,
   tagsAtOnce,
-  type ReadTag,
+  type Cause,
   type Report,
 } from "./requests.ts";
 import { RollCall } from "./roll-call.ts";
 import { RunQueue } from "./run-queue.ts";
+import { within } from "./within.ts";
 
 /** A query rests for twice as long as it has run, up to a bound. */
 const rest = { factor: 2, maxMs: 1_000 };
@@ -27,26 +33,25 @@ const rest = { factor: 2, maxMs: 1_000 };
 const leastRest = { perQueryMs: 10, maxMs: 200 };
 /** How often a host looks for doubt. After running many queries again, it waits longer. */
 const look = { everyMs: 250, perQueryMs: 2, maxMs: 5_000 };
-/** How long `catchUp` waits for a node before it runs the query instead. */
-const owedTimeoutMs = 1_000;
 
 export interface TrackedQueriesOptions {
   /** A prefix for tags that is unique to this process. */
   readonly tag: string;
+  /** Whether all runs of a query are tracked, and it is no transaction. */
+  mayReuse(selection: Selection): boolean;
   run(selection: Selection, tag: ReadTag, done: (outcome: QueryOutcome) => void): void;
   answered(selection: Selection, outcome: QueryOutcome): void;
   invalidate(selection: Selection): void;
 }
 
-/** `doubtful`: changes may have been missed. `degraded`: even another run may read outdated copies. */
-type CatchUp = "whole" | "doubtful" | "degraded";
-
 interface Tracked {
   readonly selection: Selection;
-  /** The tag of the latest run, or "" once that is known to be stale. */
-  tag: ReadTag;
-  /** The nodes that have reported interests under the tag. */
-  readonly holders: Set<NodeId>;
+  /** The reads of the latest run, unless they are of no more use. */
+  reads: ReadTree | undefined;
+  /** Whether the latest run is not known to be stale. */
+  isCurrent: boolean;
+  /** Whether all changes from before the latest run are known, once that run has had to find out. */
+  caughtUp: Promise<CaughtUp | undefined> | undefined;
   /** The number that the roll call gave to the latest run, or `Infinity` until that has ended. */
   endedAs: number;
   restsUntil: number;
@@ -60,20 +65,23 @@ export class TrackedQueries {
   readonly #queue: RunQueue<Tracked>;
   readonly #rollCall: RollCall;
   readonly #bySelection = new Map<Selection, Tracked>();
-  readonly #byTag = new Map<ReadTag, Tracked>();
-  /** The runs that are over, by the node that has yet to be told. */
+  /** The queries that have `reads`, by their series. */
+  readonly #bySeries = new Map<string, Tracked>();
+  /** The tags that are no longer needed, by the node that has yet to be told. */
   readonly #unreleased = new Map<NodeId, ReadTag[]>();
-  #runCount = 0;
+  readonly #forSync: CatchUp;
+  readonly #forReuse: CatchUp;
+  #seriesCount = 0;
   #isLookPlanned = false;
-  /** The latest round of asking all nodes what they owe, and whether it has begun. */
-  #round = Promise.resolve<CatchUp>("whole");
-  #hasRoundBegun = true;
 
   constructor(runtime: Runtime, options: TrackedQueriesOptions) {
     this.#runtime = runtime;
     this.#options = options;
     this.doubt = new Doubt(runtime);
-    this.#rollCall = new RollCall(runtime, (report) => this.receive(report));
+    const [{ doubt }, receive] = [this, (report: Report): void => void this.receive(report)];
+    this.#rollCall = new RollCall(runtime, receive);
+    this.#forSync = new CatchUp(runtime, { operation: owedOperation, doubt, receive });
+    this.#forReuse = new CatchUp(runtime, { operation: changedOperation, doubt, receive });
     this.#queue = new RunQueue(runtime.scheduler, (tracked) => {
       runtime.defects.run(() => this.#begin(tracked));
     });
@@ -81,14 +89,14 @@ export class TrackedQueries {
 
   /** Whether a query is running, or about to. */
   get isBusy(): boolean {
-    return this.#queue.size > 0 || (this.#byTag.size > 0 && this.doubt.isRaised);
+    return this.#queue.size > 0 || (this.#bySeries.size > 0 && this.doubt.isRaised);
   }
 
   /** Runs a selection's query when its turn has come. */
   run(selection: Selection): void {
     const tracked = this.#bySelection.get(selection) ?? newTracked(selection);
     this.#bySelection.set(selection, tracked);
-    this.#retire(tracked);
+    tracked.isCurrent = false;
     this.#queue.add(tracked, tracked.restsUntil - this.#runtime.platform.clock.now());
   }
 
@@ -97,63 +105,81 @@ export class TrackedQueries {
     if (tracked === undefined) return;
     this.#bySelection.delete(selection);
     this.#queue.delete(tracked);
-    this.#retire(tracked);
+    this.#dropReads(tracked);
   }
 
-  /** Applies a node's report, and returns those of its held runs that are over. */
+  /** Applies a node's report, and returns those of its held tags that are no longer needed. */
   receive({ from, stale, held, doubtCount }: Report): ReadTag[] {
     if (doubtCount > 0) this.doubt.raise(from);
-    for (const [tag, cause] of stale) {
-      const tracked = this.#byTag.get(tag);
-      if (tracked === undefined) continue;
-      if (cause === "too_large") tracked.refusal = tooLarge;
-      if (cause === "stuck") tracked.selection.stuckCount += 1;
-      this.#invalidate(tracked);
-    }
-    for (const tag of held) this.#byTag.get(tag)?.holders.add(from);
-    return held.filter((tag) => !this.#byTag.has(tag));
+    for (const [tag, cause] of stale) this.#changed(tag, cause);
+    return held.filter((tag) => this.#bySeries.get(seriesOf(tag))?.reads?.held(tag, from) !== true);
   }
 
-  /**
-   * Makes the selections stale that commits answered before now may have changed.
-   * Callers share their requests to the other nodes.
-   */
-  catchUp(): Promise<CatchUp> {
-    if (this.#hasRoundBegun) {
-      this.#hasRoundBegun = false;
-      this.#round = this.#round.then(() => this.#collect());
-    }
-    return this.#round;
+  #changed(tag: ReadTag, cause: Cause): void {
+    const tracked = this.#bySeries.get(seriesOf(tag));
+    if (tracked?.reads?.changed(tag) !== true) return;
+    if (cause === "too_large") tracked.refusal = tooLarge;
+    if (cause === "stuck" && tracked.isCurrent) tracked.selection.stuckCount += 1;
+    if (!this.#options.mayReuse(tracked.selection)) this.#dropReads(tracked);
+    this.#invalidate(tracked);
   }
 
-  /** Applies what all nodes owe this one. */
-  async #collect(): Promise<CatchUp> {
-    const { requests, self } = this.#runtime;
-    this.#hasRoundBegun = true;
-    const asked = [self, ...requests.peers].map(async (node) => {
-      const report = await requests.ask(node, owedOperation, self, { timeoutMs: owedTimeoutMs });
-      this.receive(report);
-      if (report.isDegraded) return "degraded";
-      return report.stale.length < tagsAtOnce ? "whole" : "doubtful";
-    });
-    const outcomes = await Promise.all(asked.map((one) => one.catch(() => "doubtful")));
-    if (outcomes.includes("degraded")) return "degraded";
-    return outcomes.includes("doubtful") || this.doubt.exists ? "doubtful" : "whole";
+  /** Makes the selections stale that commits answered before now may have changed. */
+  catchUp(): Promise<CaughtUp> {
+    return this.#forSync.next();
+  }
+
+  /** Answers for each result whether a caller may reuse it. Those become part of the caller's run. */
+  async reuse(caller: ReadTag, results: readonly ReadTag[]): Promise<boolean[]> {
+    const { platform, scheduler } = this.#runtime;
+    const tracked = this.#bySeries.get(seriesOf(caller));
+    const reads = tracked?.reads;
+    const isOfUse = results.some((tag) => reads?.mayReuse(tag, platform.clock.now()));
+    if (tracked === undefined || !isOfUse || !this.#isUpgraded()) return results.map(() => false);
+    // A report may be on its way, and the run must not show a later change without that one.
+    tracked.caughtUp ??= within(scheduler, reuseWaitMs, this.#forReuse.next());
+    const isSure = (await tracked.caughtUp) === "whole";
+    const now = platform.clock.now();
+    return results.map((tag) => isSure && reads!.reuse(caller, tag, now));
+  }
+
+  /** Whether all nodes take part in reuse. Those of 0.7.0 do not say when a query reads the time. */
+  #isUpgraded(): boolean {
+    const { requests, format } = this.#runtime;
+    return requests.peers.every((node) => format.speaks(node, 15));
+  }
+
+  /** Returns the reads that a run adds to: those of the last run, if it may reuse their results. */
+  #readsFor(tracked: Tracked): ReadTree {
+    const { selection } = tracked;
+    const mayReuse = this.#options.mayReuse(selection) && this.#isUpgraded();
+    const isForNewWatcher = selection.runCount <= selection.firstRunOfNewest;
+    if (!mayReuse || isForNewWatcher || tracked.reads?.isReusing !== true) this.#dropReads(tracked);
+    if (tracked.reads !== undefined) return tracked.reads;
+    // No run relies on what the nodes in doubt may have failed to report.
+    if (this.#bySeries.size === 0 && this.doubt.isRaised) this.doubt.take();
+    const series = newSeries(
+      `${this.#options.tag}.${(++this.#seriesCount).toString(36)}`,
+      mayReuse,
+    );
+    this.#bySeries.set(series, tracked);
+    return (tracked.reads = new ReadTree(series, (node, tag) => this.#releaseLater(node, [tag])));
   }
 
   #begin(tracked: Tracked): void {
     const { platform, self, scheduler } = this.#runtime;
     const { selection } = tracked;
     const beganAt = platform.clock.now();
-    if (this.#byTag.size === 0 && this.doubt.isRaised) this.doubt.take();
     if (!this.#isLookPlanned) scheduler.after(look.everyMs, this.#look);
     this.#isLookPlanned = true;
-    tracked.tag = readTagOf(`${this.#options.tag}.${(++this.#runCount).toString(36)}`, self);
+    const tag = this.#readsFor(tracked).beginRun(self, beganAt);
+    tracked.isCurrent = true;
+    tracked.caughtUp = undefined;
     tracked.endedAs = Infinity;
-    this.#byTag.set(tracked.tag, tracked);
     const done = (outcome: QueryOutcome): void => {
       const leastMs = Math.min(leastRest.maxMs, leastRest.perQueryMs * this.#queue.size);
       this.#queue.delete(tracked);
+      tracked.reads?.endRun();
       tracked.endedAs = this.#rollCall.ended();
       this.#options.answered(selection, tracked.refusal ?? outcome);
       // Comparing a large result with the last one can take longer than computing it.
@@ -161,7 +187,7 @@ export class TrackedQueries {
       const restMs = Math.max(leastMs, rest.factor * (now - beganAt));
       tracked.restsUntil = now + Math.min(rest.maxMs, restMs);
     };
-    if (tracked.refusal === undefined) this.#options.run(selection, tracked.tag, done);
+    if (tracked.refusal === undefined) this.#options.run(selection, tag, done);
     else done(tracked.refusal);
   }
 
@@ -169,26 +195,30 @@ export class TrackedQueries {
     this.#isLookPlanned = this.#bySelection.size > 0;
     if (!this.#isLookPlanned) return;
     const nodes = this.doubt.take();
-    const mayHaveRead = ({ holders, endedAs }: Tracked): boolean =>
-      nodes.some((node) => holders.has(node) || !this.#rollCall.covers(node, endedAs));
-    const doubted = nodes.length === 0 ? [] : [...this.#byTag.values()].filter(mayHaveRead);
+    const mayHaveRead = ({ reads, endedAs }: Tracked): boolean =>
+      nodes.some((node) => !this.#rollCall.covers(node, endedAs) || reads!.isHeldBy(node));
+    const doubted = nodes.length === 0 ? [] : [...this.#bySeries.values()].filter(mayHaveRead);
     const delayMs = Math.min(look.maxMs, look.everyMs + look.perQueryMs * doubted.length);
     this.#runtime.scheduler.after(delayMs, this.#look);
-    for (const tracked of doubted) this.#invalidate(tracked);
+    for (const tracked of doubted) {
+      this.#dropReads(tracked);
+      this.#invalidate(tracked);
+    }
     this.#rollCall.ask();
   };
 
   #invalidate(tracked: Tracked): void {
-    this.#retire(tracked);
+    if (!tracked.isCurrent) return;
+    tracked.isCurrent = false;
     this.#options.invalidate(tracked.selection);
   }
 
-  /** Stops tracking the latest run of a query. */
-  #retire(tracked: Tracked): void {
-    this.#byTag.delete(tracked.tag);
-    for (const node of tracked.holders) this.#releaseLater(node, [tracked.tag]);
-    tracked.holders.clear();
-    tracked.tag = "";
+  /** Stops tracking the reads of a query, so that its next run reuses nothing. */
+  #dropReads(tracked: Tracked): void {
+    if (tracked.reads === undefined) return;
+    this.#bySeries.delete(tracked.reads.series);
+    tracked.reads.clear();
+    tracked.reads = undefined;
   }
 
   #releaseLater(node: NodeId, added: readonly ReadTag[]): void {
@@ -219,6 +249,6 @@ const tooLarge: QueryOutcome = {
 };
 
 function newTracked(selection: Selection): Tracked {
-  const holders = new Set<NodeId>();
-  return { selection, tag: "", holders, endedAs: Infinity, restsUntil: 0, refusal: undefined };
+  const unset = { reads: undefined, caughtUp: undefined, refusal: undefined };
+  return { selection, isCurrent: false, endedAs: Infinity, restsUntil: 0, ...unset };
 }

@@ -1,0 +1,106 @@
+/** The results of the nested queries that watched queries have called from this node, within a bound. */
+import type { NodePlatform } from "../../../platform/platform.ts";
+import type { ReadTag } from "./read-tags.ts";
+import { reuseMs } from "./read-tree.ts";
+
+/** The share of a node's heap that kept results may take. */
+const heapShare = 1 / 16;
+/** The heap to set aside for a result or a scope besides its content, which covers the host's part too. */
+const overheadBytes = 1_024;
+
+export interface KeptResult {
+  readonly tag: ReadTag;
+  /** The encoded result, which is empty for `undefined`. */
+  readonly value: Uint8Array;
+}
+
+interface Entry extends KeptResult {
+  readonly scope: Scope;
+  readonly key: string;
+  readonly keptAt: number;
+}
+
+/** The results of calls that differ only in their keys. They share the name, which holds the input. */
+interface Scope {
+  readonly name: string;
+  readonly entries: Map<string, Entry>;
+}
+
+export class KeptResults {
+  readonly #platform: Pick<NodePlatform, "clock" | "heapBytesMax">;
+  readonly #scopes = new Map<string, Scope>();
+  /** All entries, oldest first. */
+  readonly #byTag = new Map<ReadTag, Entry>();
+  #bytes = 0;
+
+  constructor(platform: Pick<NodePlatform, "clock" | "heapBytesMax">) {
+    this.#platform = platform;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Returns the results of a scope by their keys. */
+  of(scope: string): ReadonlyMap<string, KeptResult> | undefined {
+    return this.#scopes.get(scope)?.entries;
+  }
+
+  /**
+   * Whether one more result fits. Only results that are too old to be reused make room. Evicting
+   * others would leave a page that is larger than the bound with nothing to reuse.
+   */
+  hasRoom(contentBytes = 0): boolean {
+    const { clock, heapBytesMax } = this.#platform;
+    const most = heapBytesMax * heapShare - 2 * overheadBytes - contentBytes;
+    if (this.#bytes <= most) return true;
+    for (const { tag, keptAt } of this.#byTag.values()) {
+      if (this.#bytes <= most || clock.now() < keptAt + reuseMs.any) break;
+      this.delete(tag);
+    }
+    return this.#bytes <= most;
+  }
+
+  /** Replaces the result of a call, and returns false if the new one does not fit. */
+  set(name: string, key: string, { tag, value }: KeptResult): boolean {
+    const former = this.of(name)?.get(key);
+    if (former !== undefined) this.delete(former.tag);
+    if (!this.hasRoom(textBytes(name) + textBytes(key) + value.length)) return false;
+    let scope = this.#scopes.get(name);
+    if (scope === undefined) {
+      this.#scopes.set(name, (scope = { name, entries: new Map() }));
+      this.#bytes += bytesOfScope(scope);
+    }
+    // The value may be a view of a much larger buffer.
+    const copy = new Uint8Array(value);
+    const entry = { tag, value: copy, scope, key, keptAt: this.#platform.clock.now() };
+    scope.entries.set(key, entry);
+    this.#byTag.set(tag, entry);
+    this.#bytes += bytesOfEntry(entry);
+    return true;
+  }
+
+  delete(tag: ReadTag): void {
+    const entry = this.#byTag.get(tag);
+    if (entry === undefined) return;
+    const { scope } = entry;
+    this.#byTag.delete(tag);
+    scope.entries.delete(entry.key);
+    this.#bytes -= bytesOfEntry(entry);
+    if (scope.entries.size > 0) return;
+    this.#scopes.delete(scope.name);
+    this.#bytes -= bytesOfScope(scope);
+  }
+}
+
+function bytesOfScope({ name }: Scope): number {
+  return overheadBytes + textBytes(name);
+}
+
+function bytesOfEntry({ key, value }: Entry): number {
+  return overheadBytes + textBytes(key) + value.length;
+}
+
+function textBytes(text: string): number {
+  return 2 * text.length;
+}

@@ -1,0 +1,117 @@
+/**
+ * The caller's side of reuse. Gives each nested query of a watched query a tag of its own, keeps its
+ * result, and in a later run asks the host whether that result still holds.
+ */
+import { encodeBase64 } from "../../../codec/base64.ts";
+import { encodeValue } from "../../../codec/value-bytes.ts";
+import type { CallMetadata } from "../../../model/call-metadata.ts";
+import type { Value } from "../../../model/value.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { Interests } from "./interests.ts";
+import { KeptResults, type KeptResult } from "./kept-results.ts";
+import { hostOf, runOf, sealedTagBelow, seriesOf, tagBelow, type ReadTag } from "./read-tags.ts";
+import { reuseOperation, reuseWaitMs } from "./requests.ts";
+import { within } from "./within.ts";
+
+/** The share of a call's time that it may wait for the host, so that it can still run afterward. */
+const waitShare = 1 / 4;
+
+/** A call of one query, on any number of keys. */
+export interface NestedCall {
+  /** Its tag is that of the calling query, and must be divisible. */
+  readonly metadata: Pick<CallMetadata, "readTag" | "principal" | "chain">;
+  readonly functionName: string;
+  readonly operation: string;
+  readonly input: Uint8Array;
+  /** The conditions that the keys must meet, if a search has found them. */
+  readonly where?: unknown;
+  readonly timeoutMs: number;
+}
+
+export type NestedQuery =
+  /** The value is encoded, and is the caller's own copy each time that it is read. */
+  | { readonly type: "reused"; readonly value: Uint8Array; readonly bytes: number }
+  /** The query must run under this tag. If `keep` is present, it wants the encoded result. */
+  | { readonly type: "run"; readonly tag: ReadTag; readonly keep?: (value: Uint8Array) => void };
+
+export class NestedQueries {
+  readonly kept: KeptResults;
+  readonly #runtime: Runtime;
+  readonly #interests: Interests;
+  readonly #prefix: string;
+  #count = 0;
+
+  /** @param prefix is unique to this process, because a call that is retried may run on several nodes */
+  constructor(runtime: Runtime, interests: Interests, prefix: string) {
+    this.#runtime = runtime;
+    this.#interests = interests;
+    this.#prefix = prefix;
+    this.kept = new KeptResults(runtime.platform);
+  }
+
+  /** Decides for each key whether its query must run. That takes time only if there is a kept result. */
+  plan(call: NestedCall, keys: readonly string[]): NestedQuery[] | Promise<NestedQuery[]> {
+    const scope = scopeOf(call);
+    const run = runOf(call.metadata.readTag);
+    const results = this.kept.of(scope);
+    const candidates = keys.map((key) => {
+      const result = results?.get(key);
+      return result !== undefined && runOf(result.tag) !== run ? result : undefined;
+    });
+    const decide = (valid?: ReadonlySet<ReadTag>): NestedQuery[] =>
+      candidates.map((result, at) => {
+        if (result !== undefined && valid?.has(result.tag) === true) return reused(result);
+        if (result !== undefined) this.kept.delete(result.tag);
+        return this.#toRun(call, scope, keys[at]!);
+      });
+    const tags = candidates.flatMap((result) => result?.tag ?? []);
+    return tags.length === 0 ? decide() : this.#askHost(call, tags).then(decide);
+  }
+
+  async #askHost({ metadata, timeoutMs }: NestedCall, tags: ReadTag[]): Promise<Set<ReadTag>> {
+    const { requests, scheduler } = this.#runtime;
+    const caller = metadata.readTag;
+    const waitMs = Math.min(2 * reuseWaitMs, timeoutMs * waitShare);
+    const asked = requests.ask(hostOf(caller), reuseOperation, [caller, tags], {
+      timeoutMs: waitMs,
+    });
+    const answers = await within(scheduler, waitMs, asked);
+    return new Set(tags.filter((_, at) => answers?.[at]));
+  }
+
+  #toRun(call: NestedCall, scope: string, key: string): NestedQuery {
+    const caller = call.metadata.readTag;
+    const { operations } = this.#runtime.registry.find(call.functionName);
+    const isTransaction = operations.get(call.operation)?.isTransaction === true;
+    if (!this.kept.hasRoom())
+      return { type: "run", tag: isTransaction ? sealedTagBelow(caller) : caller };
+    const name = `${this.#prefix}.${(++this.#count).toString(36)}`;
+    const tag = isTransaction ? sealedTagBelow(caller, name) : tagBelow(caller, name);
+    const keep = (value: Uint8Array): void => {
+      if (this.kept.set(scope, key, { tag, value })) this.#holdResult(tag);
+    };
+    return { type: "run", tag, keep };
+  }
+
+  #holdResult(tag: ReadTag): void {
+    this.#interests.hold(tag, () => this.kept.delete(tag));
+  }
+}
+
+/** Names all that a result depends on besides its key and what it reads. */
+function scopeOf({ metadata, functionName, operation, input, where }: NestedCall): string {
+  const { readTag, principal, chain } = metadata;
+  const conditions = where === undefined ? "" : encodeBase64(encodeValue(where as Value));
+  const watched = [hostOf(readTag), seriesOf(readTag), principal, chain];
+  return JSON.stringify([watched, functionName, operation, encodeBase64(input), conditions]);
+}
+
+function reused({ value }: KeptResult): NestedQuery {
+  return {
+    type: "reused",
+    bytes: value.length,
+    get value() {
+      return value.slice();
+    },
+  };
+}
