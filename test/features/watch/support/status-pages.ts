@@ -99,7 +99,12 @@ export const monitors = (count: number): string[] =>
 
 /** Starts three nodes, and a client whose watches of `page` are hosted by the node `a`. */
 export async function statusPages(cluster = new VirtualCluster()) {
-  cluster.settings = { functions, partitionCount: 16, auth: ({ token = "" }) => ({ id: token }) };
+  const grants = [{ may: ["call", "query", "watch", "list"] }] as const;
+  cluster.settings = {
+    functions,
+    partitionCount: 16,
+    auth: ({ token = "" }) => ({ id: token, grants }),
+  };
   await cluster.form(["a", "b", "c"]);
   let clientCount = 0;
   const connect = async (auth: string) => {
