@@ -1,6 +1,7 @@
 /** Spares a watched page or `queryMany` the queries whose earlier results still hold (`watch/tracking`). */
 import { decodeValue, encodeValue } from "../../../codec/value-bytes.ts";
 import { noBytes } from "../../../model/empty.ts";
+import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
 import { watchFeature } from "../../watch/feature.ts";
@@ -32,15 +33,7 @@ export class ReusedKeys {
   outcomeOf(key: string): KeyOutcome | undefined {
     const query = this.#queries.get(key)!;
     if (query.type !== "reused") return undefined;
-    if (query.bytes === 0) return { type: "ok", bytes: 0 };
-    return {
-      type: "ok",
-      bytes: query.bytes,
-      // A result that does not fit into the page is never decoded.
-      get result() {
-        return decodeValue(query.value);
-      },
-    };
+    return query.value.length === 0 ? { type: "ok", bytes: 0 } : new ReusedOutcome(query.value);
   }
 
   /** Returns the tags under which the queries of the other keys run. */
@@ -56,5 +49,21 @@ export class ReusedKeys {
     const query = this.#queries.get(key)!;
     if (query.type !== "run" || outcome?.type !== "ok") return;
     query.keep?.(outcome.result === undefined ? noBytes : encodeValue(outcome.result));
+  }
+}
+
+/** An outcome that is decoded when it is read, which never happens if it does not fit into the page. */
+class ReusedOutcome {
+  readonly type = "ok";
+  readonly bytes: number;
+  readonly #value: Uint8Array;
+
+  constructor(value: Uint8Array) {
+    this.bytes = value.length;
+    this.#value = value;
+  }
+
+  get result(): Value {
+    return decodeValue(this.#value.slice());
   }
 }

@@ -8,7 +8,7 @@ import type { CallMetadata } from "../../../model/call-metadata.ts";
 import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Interests } from "./interests.ts";
-import { KeptResults, type KeptResult } from "./kept-results.ts";
+import { KeptResults } from "./kept-results.ts";
 import { hostOf, runOf, sealedTagBelow, seriesOf, tagBelow, type ReadTag } from "./read-tags.ts";
 import { reuseOperation, reuseWaitMs } from "./requests.ts";
 import { within } from "./within.ts";
@@ -29,8 +29,8 @@ export interface NestedCall {
 }
 
 export type NestedQuery =
-  /** The value is encoded, and is the caller's own copy each time that it is read. */
-  | { readonly type: "reused"; readonly value: Uint8Array; readonly bytes: number }
+  /** The value is encoded. Decode a copy, because bytes within a result share its memory. */
+  | { readonly type: "reused"; readonly value: Uint8Array }
   /** The query must run under this tag. If `keep` is present, it wants the encoded result. */
   | { readonly type: "run"; readonly tag: ReadTag; readonly keep?: (value: Uint8Array) => void };
 
@@ -60,7 +60,8 @@ export class NestedQueries {
     });
     const decide = (valid?: ReadonlySet<ReadTag>): NestedQuery[] =>
       candidates.map((result, at) => {
-        if (result !== undefined && valid?.has(result.tag) === true) return reused(result);
+        if (result !== undefined && valid?.has(result.tag) === true)
+          return { type: "reused", value: result.value };
         if (result !== undefined) this.kept.delete(result.tag);
         return this.#toRun(call, scope, keys[at]!);
       });
@@ -104,14 +105,4 @@ function scopeOf({ metadata, functionName, operation, input, where }: NestedCall
   const conditions = where === undefined ? "" : encodeBase64(encodeValue(where as Value));
   const watched = [hostOf(readTag), seriesOf(readTag), principal, chain];
   return JSON.stringify([watched, functionName, operation, encodeBase64(input), conditions]);
-}
-
-function reused({ value }: KeptResult): NestedQuery {
-  return {
-    type: "reused",
-    bytes: value.length,
-    get value() {
-      return value.slice();
-    },
-  };
 }

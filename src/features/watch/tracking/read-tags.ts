@@ -70,7 +70,9 @@ export function isMark(tag: ReadTag, mark: Mark): boolean {
 
 /** Names the run in which a tag was made. */
 export function runOf(tag: ReadTag): string {
-  return pathOf(tag).split("/", 1)[0]!;
+  const path = pathOf(tag);
+  const end = path.indexOf("/");
+  return end < 0 ? path : path.slice(0, end);
 }
 
 export function seriesOf(tag: ReadTag): string {

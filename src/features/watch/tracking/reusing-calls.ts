@@ -54,7 +54,7 @@ function perform(
   if (query.type === "reused") {
     // The call fails at once, with the usual error.
     if (request.signal?.aborted === true) return calls.ask(request, done);
-    done({ type: "ok", value: query.value });
+    done({ type: "ok", value: query.value.slice() });
     return ended;
   }
   const metadata = plainMetadataWith({ ...request.metadata, readTag: query.tag });

@@ -135,9 +135,11 @@ export class TrackedQueries {
     const tracked = this.#bySeries.get(seriesOf(caller));
     const reads = tracked?.reads;
     const isOfUse = results.some((tag) => reads?.mayReuse(tag, platform.clock.now()));
-    if (tracked === undefined || !isOfUse || !this.#isUpgraded()) return results.map(() => false);
+    if (tracked === undefined || !isOfUse) return results.map(() => false);
     // A report may be on its way, and the run must not show a later change without that one.
-    tracked.caughtUp ??= within(scheduler, reuseWaitMs, this.#forReuse.next());
+    tracked.caughtUp ??= this.#isUpgraded()
+      ? within(scheduler, reuseWaitMs, this.#forReuse.next())
+      : Promise.resolve("doubtful");
     const isSure = (await tracked.caughtUp) === "whole";
     const now = platform.clock.now();
     return results.map((tag) => isSure && reads!.reuse(caller, tag, now));
