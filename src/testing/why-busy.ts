@@ -141,7 +141,7 @@ function ownersAtWork(
 
 function callsUnderWay(parts: readonly NodeParts[]): string | undefined {
   for (const { turns, outbox, hooks, commits, self } of parts) {
-    if (commits.dormantKeys.isWaking) return `${self} wakes keys`;
+    if (commits.isReplaying) return `${self} wakes keys`;
     if (turns.inFlightCount > 0) return `${self} has ${turns.inFlightCount} turns`;
     if (outbox.depth > 0) return `${self} has ${outbox.depth} calls in outboxes`;
     const work = hooks.workBefore("settle");
