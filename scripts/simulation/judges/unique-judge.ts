@@ -7,6 +7,10 @@ export interface Change {
   readonly values: readonly string[];
 }
 
+export interface KeyChange extends Change {
+  readonly key: string;
+}
+
 /** Says that one of `keys` held one of `values` at some time between two ticks. */
 export interface Sighting {
   readonly keys: readonly string[];
@@ -17,6 +21,8 @@ export interface Sighting {
 
 interface UniqueHistory {
   readonly changes: readonly (readonly [key: string, changes: readonly Change[]])[];
+  /** The answered changes that the merge of a fork has taken out of those logs. Their ends are unknown. */
+  readonly overwritten?: readonly KeyChange[];
   /** What refusals and lookups have reported. */
   readonly sightings: readonly Sighting[];
   /** The values that have a claim key in the end, sorted. */
@@ -35,8 +41,11 @@ export function judgeUnique(history: UniqueHistory, violations: Violations): voi
     const other = during(one).find(({ key, value }) => value === one.value && key !== one.key);
     violations.check("U1", other === undefined, () => JSON.stringify([one, other]));
   }
+  const unlogged = (history.overwritten ?? []).flatMap(({ key, tick, values }) =>
+    values.map((value) => ({ key, value, from: tick })),
+  );
   for (const seen of history.sightings) {
-    const isTrue = during(seen).some(
+    const isTrue = [...during(seen), ...unlogged.filter(({ from }) => from < seen.to)].some(
       ({ key, value }) => seen.keys.includes(key) && seen.values.includes(value),
     );
     violations.check("U2", isTrue, () => `no commit bears out ${JSON.stringify(seen)}`);

@@ -12,7 +12,7 @@ import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts
 import type { History } from "../history.ts";
 import { committedEntity } from "../judges/committed-entity.ts";
 import type { Violations } from "../judges/invariants.ts";
-import { judgeUnique, type Change, type Sighting } from "../judges/unique-judge.ts";
+import { judgeUnique, type Change, type KeyChange, type Sighting } from "../judges/unique-judge.ts";
 import type { Scenario } from "../scenario.ts";
 
 interface Wish {
@@ -31,6 +31,7 @@ export class UniqueCalls {
   readonly #scenario: Scenario;
   readonly #random;
   readonly #sightings: Sighting[] = [];
+  readonly #answered: KeyChange[] = [];
   #cluster: SimulatedCluster | undefined;
   /** Orders all that happens on any node. */
   #tick = 0;
@@ -46,6 +47,7 @@ export class UniqueCalls {
         await ctx.sleep(wish.sleepMs);
         if (wish.way === "fail") ctx.fail("failed_precondition", "on purpose");
         ctx.state.changes.set([...changes, { tick: ++this.#tick, values: wish.values }]);
+        return this.#tick;
       },
       visit: (ctx) => ctx.state.visits.add(1),
     },
@@ -82,7 +84,8 @@ export class UniqueCalls {
     this.#cluster = undefined;
   }
 
-  judge(cluster: SimulatedCluster, { lossy, hasDisks }: History, violations: Violations): void {
+  judge(cluster: SimulatedCluster, history: History, violations: Violations): void {
+    const { lossy, hasDisks, wasDegraded } = history;
     if (this.#scenario.claimBurstCount === 0 || (lossy.length > 0 && !hasDisks)) return;
     const nodes = cluster.running();
     const changes = keys.map((key) => {
@@ -93,7 +96,9 @@ export class UniqueCalls {
       (value) =>
         committedEntity(nodes, claimKeyOf(claimIdOf("member", "name", value)))?.isBlank === false,
     );
-    judgeUnique({ changes, sightings: this.#sightings, withClaimKey }, violations);
+    const logged = new Set(changes.flatMap(([, log]) => log.map(({ tick }) => tick)));
+    const overwritten = this.#answered.filter(({ tick }) => wasDegraded && !logged.has(tick));
+    judgeUnique({ changes, overwritten, sightings: this.#sightings, withClaimKey }, violations);
   }
 
   async #call(): Promise<void> {
@@ -108,8 +113,10 @@ export class UniqueCalls {
     const wanted = values.filter(() => this.#random() < 0.25);
     const sleepMs = Math.ceil(this.#random() * 8 * this.#scenario.latencyMs);
     try {
-      if (dice < 0.75) await member.take({ values: wanted, sleepMs, way: this.#pick(ways) });
-      else if (dice < 0.85) await member.visit();
+      if (dice < 0.75) {
+        const tick = await member.take({ values: wanted, sleepMs, way: this.#pick(ways) });
+        this.#answered.push({ key, tick, values: wanted });
+      } else if (dice < 0.85) await member.visit();
       else {
         const value = this.#pick(values);
         const searcher = searcherOf<Functions>(node.searches);
