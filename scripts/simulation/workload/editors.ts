@@ -53,6 +53,8 @@ interface Editor {
   readonly platform: VirtualNode;
   readonly client: Client<Functions>;
   readonly document: LiveDocument<Functions["pad"]>;
+  /** The nodes that the editor was given. Asleep, or if it is not `direct`, it learns of no others. */
+  readonly given: readonly string[];
 }
 
 export class Editors {
@@ -68,6 +70,8 @@ export class Editors {
   #stored: readonly string[] = [];
   #shown: readonly (readonly string[])[] = [];
   #wasReplaced = false;
+  /** Whether all nodes that an editor knows of have left, so that it could not save its last edits. */
+  #hasStranded = false;
 
   constructor(cluster: SimulatedCluster, scenario: Scenario) {
     this.#cluster = cluster;
@@ -104,9 +108,13 @@ export class Editors {
     const { time } = this.#cluster;
     const nodes = this.#cluster.running().map(({ identity }) => identity.id);
     const reader = await time.settled(this.#cluster.connect<Functions>(nodes));
+    const isStranded = ({ given, client }: Editor): boolean =>
+      !client.status().connected && !given.some((id) => nodes.includes(id));
     for (const until = time.now + catchUpMs; time.now < until;) {
       this.#stored = await time.settled(reader.get(this.#name, "p").read());
-      this.#shown = this.#editors.map(({ document: { state, isSaved } }) =>
+      const editors = this.#editors.filter((editor) => !isStranded(editor));
+      this.#hasStranded = editors.length < this.#editors.length;
+      this.#shown = editors.map(({ document: { state, isSaved } }) =>
         isSaved ? [state.body.toJSON(), state.items.toArray().join("")] : [],
       );
       if (this.#shown.every((shown) => isDeepStrictEqual(shown, this.#stored))) break;
@@ -128,7 +136,10 @@ export class Editors {
     const hadFork = this.#name === "pad" && wasDegraded;
     const isLossy = lossy.length > 0 && !hasDisks;
     const mayLose =
-      isLossy || (hadFork && endCount > 0) || (this.#hasRefusals && this.#wasReplaced);
+      isLossy ||
+      this.#hasStranded ||
+      (hadFork && endCount > 0) ||
+      (this.#hasRefusals && this.#wasReplaced);
     // An edit that a fork has taken without its editor knowing is merged as text by both.
     const mayDouble = (hadFork || isLossy) && this.#wasReplaced;
     for (const stored of this.#stored) {
@@ -144,7 +155,8 @@ export class Editors {
   async #open(name: string): Promise<Editor> {
     const { time, network, lives } = this.#cluster;
     const platform = time.node(name);
-    const nodes = [...lives.keys()].map((id) => this.#cluster.addressOf(id));
+    const given = [...lives.keys()];
+    const nodes = given.map((id) => this.#cluster.addressOf(id));
     const transport = network.transportFor(name, platform.input);
     const client = await connectWith<Functions>(
       { nodes, direct: this.#random() < 0.5 },
@@ -154,7 +166,7 @@ export class Editors {
     // It would be renewed in real time.
     document.awareness.setLocalState(null);
     document.on("replaced", () => (this.#wasReplaced = true));
-    return { platform, client, document };
+    return { platform, client, document, given };
   }
 
   #edit({ platform, client, document }: Editor, number: number): void {
