@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LatticeError } from "../../../src/entry/main.ts";
+import { stallOf } from "../../../src/runtime/context/journal/endings.ts";
 import { account, callIds, openShop, sloth, type Context } from "./shop.ts";
 
 const minuteMs = 60_000;
@@ -126,4 +127,17 @@ test("after a crash, a handler still sees that its callee has missed a deadline"
   shop.cluster.crash(shop.cluster.primaryOf("order", "o"));
   await shop.cluster.advance(minuteMs);
   assert.deepEqual(await shop.results(), [null]);
+});
+
+test("a run that was given little time does not count as one that only replays", () => {
+  const turnOf = (replayedAt: number) => ({
+    name: "order/o",
+    operation: { name: "run", function: { settings: { deadlineMs: 10_000 } } },
+    request: { arrivedAt: 0, address: {}, metadata: { outbox: true, caller: "", path: "" } },
+    queuedMs: 19_000,
+    deadlineAt: 20_000,
+    journal: { opening: { stallCount: 4 }, replayedAt, hasAdvanced: false },
+  });
+  assert.equal(stallOf(turnOf(19_001) as never), undefined);
+  assert.match(stallOf(turnOf(19_900) as never)!.message, /5 runs in a row/);
 });

@@ -37,9 +37,9 @@ export function recordsOfInterruption(
 }
 
 /** A run that waits for a key or an outside service has finished replaying long before its deadline. */
-function isStalling({ operation, deadlineAt }: Turn, journal: Journal): boolean {
-  const { deadlineMs } = operation.function.settings;
-  return journal.replayedAt > deadlineAt - deadlineMs / 2 && !journal.hasAdvanced;
+function isStalling({ request, queuedMs, deadlineAt }: Turn, journal: Journal): boolean {
+  const beganAt = request.arrivedAt + queuedMs;
+  return journal.replayedAt > (beganAt + deadlineAt) / 2 && !journal.hasAdvanced;
 }
 
 /** Returns the error for background work that has reached its deadline, if it only ever replays. */
