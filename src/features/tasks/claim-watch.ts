@@ -92,7 +92,7 @@ export class ClaimWatch<Key> {
 
   /**
    * A former primary may have claimed a task with its start, and handed the partition over before
-   * the run began. It is asked, so that the task need not wait for the silent rounds.
+   * the run began, or have crashed. It is asked, so that the task need not wait for the silent rounds.
    */
   #beginWatching(key: Key, task: StoredTask, claim: Claim): Watched {
     const watched = { claim, silentCount: 0 };
@@ -105,11 +105,12 @@ export class ClaimWatch<Key> {
     return watched;
   }
 
+  /** Resolves with whether the claim's node has the run. A node that cannot be reached has none. */
   #nudge({ node, id }: Claim): Promise<boolean | null> {
     const { requests } = this.#runtime;
     return requests
       .ask(node, nudgeOperation, id, { timeoutMs: requestTimeoutMs })
-      .catch(() => null);
+      .catch(() => false);
   }
 
   readonly #endRound = (): void => {

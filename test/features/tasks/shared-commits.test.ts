@@ -201,6 +201,14 @@ describe("a task that is claimed with its start", () => {
     assert.deepEqual(await s.counts(), [1, 1, 0]);
   });
 
+  it("runs at once if its node crashes before the run has begun", async () => {
+    const s = await stage(functionsWith(stepAndCall));
+    await s.time.settled(s.job().start());
+    s.cluster.crash(s.primary().identity.id);
+    await s.time.sleep(heartbeatMs / 2);
+    assert.deepEqual(await s.counts(), [1, 1, 0]);
+  });
+
   it("fails after it has crashed a lone node ten times, although a timer starts it", async () => {
     let runCount = 0;
     const s = await stage(
