@@ -11,9 +11,10 @@ export const idempotencyKeyMs = 10 * 60 * 1_000;
 export const deliveryWindowMs = 60_000;
 /**
  * How long past its deadline an outbox call is remembered for deduplication if its sender never
- * confirms that retries have ended, for example because the sender's node died.
+ * confirms that retries have ended, for example because the sender's node died. It outlasts an outage
+ * of the sender's owners, after which they deliver again what was still in the outbox.
  */
-export const untoldSendMs = 24 * 60 * 60 * 1_000;
+export const untoldSendMs = 30 * 24 * 60 * 60 * 1_000;
 /**
  * How long the ask of a send or trigger is remembered after its last attempt, unless its key is told
  * that the handler will not run again. It outlasts an outage, and the week of a failed task.

@@ -10,7 +10,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { Filling, Founding } from "../../../runtime/keeper.ts";
 import { outboxCaller, outboxSender } from "../../../runtime/outbox/outbox-caller.ts";
 import { isUnended } from "../../../runtime/turns/call-records.ts";
-import { endsAheadMsMax, untoldAskMs, untoldSendMs } from "../../../runtime/turns/retention.ts";
+import { endsAheadMsMax, untoldAskMs } from "../../../runtime/turns/retention.ts";
 import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import type { Commit, ImageEntity } from "../../../wire/replication-messages.ts";
 import { DamagedObject, type Archive } from "../archive.ts";
@@ -30,6 +30,8 @@ const aheadCountMax = 16;
 const aheadBytesMax = 32 * 1024 * 1024;
 const rangesAtOnce = 8;
 const progressMs = 2_000;
+/** No record of a pending send ends in a break of this length, although those of 0.7.0 last only a day. */
+const shortBreakMs = 12 * 3_600_000;
 /** The receivers of sends that are pending in a loaded instant remember them for this long. */
 const receiptMs = 365 * 86_400_000;
 
@@ -128,7 +130,7 @@ export async function loadPartitions(
   await patches.install(filling, () => filling.room());
   const savedAt = clusterTimeOf(instant);
   const now = Math.ceil(platform.clock.wallNow());
-  if (now - savedAt < untoldSendMs / 2) return;
+  if (now - savedAt < shortBreakMs) return;
   // Sends and handlers that were under way come again, so their records must outlast the break.
   const isOpen = (record: EndedCall): boolean =>
     isUnended(record, savedAt) ||
@@ -184,7 +186,7 @@ export function trusted(image: Chunked): Chunked {
 
 /**
  * A pending send is delivered again however late the cluster starts, and may have arrived before.
- * Its receivers would have forgotten that after a day, and so would run it twice.
+ * Its receivers may have forgotten that by then, and so would run it twice.
  */
 async function extendReceipts(filling: Filling, until: number): Promise<void> {
   const callers = new Set<string>();
