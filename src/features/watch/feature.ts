@@ -17,6 +17,7 @@ import {
   owedOperation,
   releaseOperation,
   reportOperation,
+  reusedOperation,
   reuseOperation,
 } from "./tracking/requests.ts";
 import { reusingCalls } from "./tracking/reusing-calls.ts";
@@ -55,7 +56,8 @@ export const watchFeature = (runtime: Runtime) => {
         await interests.catchUp();
         return owedTo(input);
       }),
-      ...answering(reuseOperation, ({ input }) => tracked.reuse(...input)),
+      ...answering(reuseOperation, ({ input }) => tracked.offer(...input)),
+      ...answering(reusedOperation, ({ input }) => nested.endReuse(input)),
       ...answering(heldOperation, ({ input }) => interests.reportFor(input)),
       ...answering(releaseOperation, ({ input }) => {
         interests.release(input);

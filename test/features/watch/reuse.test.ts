@@ -5,7 +5,7 @@ import { limits } from "../../../src/model/limits.ts";
 import { speakVersion } from "../../node/support/speak-version.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { slowTest } from "../../support/is-thorough.ts";
-import { functions, monitors, statusPages } from "./support/status-pages.ts";
+import { functions, monitors, pause, service, statusPages } from "./support/status-pages.ts";
 
 const few = monitors(6);
 
@@ -133,21 +133,84 @@ for (const query of ["clocks", "clocksAtOnce"] as const) {
     const key = cluster.keyLedBy("b");
     await stage.list("g", [key]);
     await stage.show(client.get("page", "p").watch("groups", { keys: ["g"], query }));
-    await cluster.sleep(9_000);
+    await cluster.sleep(8_500);
     assert.deepEqual(await stage.runsOfBeat("tick"), ["tick"]);
-    assert.ok((await stage.runsOfBeat("tick")).includes(key));
+    assert.ok((await stage.runsOf(() => undefined, 1_000)).includes(key));
   });
 }
 
-test("any other result is reused for a minute, counted from its oldest part", async () => {
+test("a watch that has reused a result runs afresh when its oldest part is a minute old, and then rests", async () => {
   await using stage = await statusPages();
-  const { cluster, client } = stage;
+  const { cluster, client, runsOf } = stage;
   await stage.list("g", ["m0", "m1"]);
-  await stage.show(client.get("page", "p").watch("groups", { keys: ["g"], query: "many" }));
-  await cluster.sleep(58_500);
+  service.value = 0;
+  const watch = client.get("page", "p").watch("groups", { keys: ["g"], query: "outside" });
+  const screen = await stage.show(watch);
+  await cluster.sleep(57_500);
+  service.value = 1;
   assert.deepEqual(await stage.runsOfBeat("m0"), ["g", "m0"]);
   assert.deepEqual(await stage.runsOfBeat("tick"), ["tick"]);
-  assert.deepEqual(await stage.runsOfBeat("tick"), ["g", "m1", "tick"]);
+  assert.equal(screen.last(), "[1,[1,0]]");
+  assert.deepEqual(await runsOf(() => undefined, 2_000), ["g", "m0", "m1", "tick"]);
+  assert.equal(screen.last(), "[1,[1,1]]");
+  assert.deepEqual(await runsOf(() => undefined, 70_000), []);
+});
+
+test("the result of a query that has caught a failure is not reused", async () => {
+  await using stage = await statusPages();
+  await stage.show(stage.client.get("page", "p").watch("groups", { keys: ["g"], query: "caught" }));
+  assert.deepEqual(await stage.runsOfBeat("tick"), ["absent", "g", "tick"]);
+});
+
+test("a ban during a run hides a later secret from a query that checks the ban last", async () => {
+  await using stage = await statusPages();
+  const { cluster, client } = stage;
+  const [ban, secret] = [cluster.keyLedBy("b"), cluster.keyLedBy("a")];
+  const screen = await stage.show(client.get("page", "p").watch("checkedLast", { ban, secret }));
+  let resume = (): void => undefined;
+  pause.ended = new Promise((resolve) => (resume = resolve));
+  await stage.runsOfBeat("tick");
+  stage.intercept("b", "(reads-report)", { areLost: true });
+  await stage.beat(ban);
+  await stage.beat(secret);
+  await stage.runsOf(resume);
+  assert.deepEqual(screen.values, [0]);
+  assert.equal((screen.error as { code: string }).code, "permission_denied");
+});
+
+test("a node asks the host once in a run, however many calls it makes in turn", async () => {
+  await using stage = await statusPages();
+  const { client } = stage;
+  const groups = ["g0", "g1", "g2", "g3", "g4", "g5"];
+  for (const key of groups) await stage.list(key, monitors(20));
+  await stage.show(client.get("page", "p").watch("groups", { keys: groups, query: "inTurn" }));
+  const asked = ["b", "c"].map((host) => stage.intercept(host, "(reads-reuse)"));
+  const runs = await stage.runsOfBeat("m19");
+  assert.deepEqual(new Set(runs), new Set([...groups, "m19"]));
+  const counts = asked.map(({ count }) => count);
+  assert.ok(Math.max(...counts) > 0 && Math.max(...counts) <= 2, counts.join());
+});
+
+test("a watch whose checks get no answer is updated by runs that reuse nothing", async () => {
+  await using stage = await statusPages();
+  const screen = await stage.show(stage.client.get("page", "p").watch("many", few));
+  stage.intercept("a", "(reads-changed)", { areLost: true });
+  assert.deepEqual(await stage.runsOfBeat("m0"), ["m0", ...few]);
+  assert.deepEqual(screen.last(), [1, 0, 0, 0, 0, 0]);
+});
+
+test("a page whose keys change twenty times a second reuses most results", async () => {
+  await using stage = await statusPages();
+  const keys = monitors(100);
+  const screen = await stage.show(stage.client.get("page", "p").watch("many", keys));
+  const runs = await stage.runsOf(async () => {
+    for (const key of keys.slice(0, 40)) await stage.beat(key).then(() => stage.cluster.sleep(50));
+  });
+  assert.ok(runs.length <= 400, `${runs.length} queries`);
+  assert.deepEqual(
+    screen.last(),
+    keys.map((_, at) => Number(at < 40)),
+  );
 });
 
 test("a report that is late does not let a banned user see a later write", async () => {
@@ -155,24 +218,24 @@ test("a report that is late does not let a banned user see a later write", async
   const { cluster, client } = stage;
   const [ban, secret] = [cluster.keyLedBy("b"), cluster.keyLedBy("a")];
   const screen = await stage.show(client.get("page", "p").watch("guarded", { ban, secret }));
-  const { requests } = cluster.node("b").parts;
-  const ask = requests.ask.bind(requests);
-  requests.ask = (node, operation, ...rest) =>
-    operation === "(reads-report)" ? new Promise(() => undefined) : ask(node, operation, ...rest);
+  stage.intercept("b", "(reads-report)", { areLost: true });
   await stage.beat(ban);
   await stage.runsOfBeat(secret);
   assert.deepEqual(screen.values, [0]);
   assert.equal((screen.error as { code: string }).code, "permission_denied");
 });
 
-test("a frozen node that was not read does not stop a page", async () => {
+test("a frozen node that was not read delays no update", async () => {
   await using stage = await statusPages();
   const { cluster, client } = stage;
   const keys = [cluster.keyLedBy("a"), cluster.keyLedBy("b")];
   const screen = await stage.show(client.get("page", "p").watch("each", keys));
   cluster.nodes.get("c")!.platform.pause();
-  assert.deepEqual(await stage.runsOfBeat(keys[0]!), keys.toSorted());
-  assert.deepEqual(screen.last(), [1, 0]);
+  for (const beats of [1, 2]) {
+    assert.deepEqual(await stage.runsOf(() => stage.beat(keys[0]!), 100), [keys[0]]);
+    assert.deepEqual(screen.last(), [beats, 0]);
+    await cluster.sleep(500);
+  }
   cluster.nodes.get("c")!.platform.resume();
 });
 

@@ -71,6 +71,8 @@ export type QueryOutcome =
   | { readonly type: "timeout"; readonly isStuck: boolean; readonly message: string }
   /** The query could not run now and will be retried. Watchers are not notified. */
   | { readonly type: "later" }
+  /** The run has reused a result that may have changed. It is repeated at once. */
+  | { readonly type: "outdated" }
   /** The query failed with a final error, which ends its watches. */
   | ({ readonly type: "failed" } & WatchFailure);
 
@@ -288,7 +290,7 @@ export class Watchers {
     }
     if (outcome.type !== "value") {
       selection.isStale = true;
-      selection.retryAt = now + queryAgainMs;
+      if (outcome.type !== "outdated") selection.retryAt = now + queryAgainMs;
     } else {
       selection.hasTimedOut = false;
       selection.stuckCount = 0;

@@ -1,4 +1,5 @@
-/** Asks all nodes for the reports that they owe this host, so that it knows of every answered commit. */
+/** Asks nodes for the reports that they owe this host, so that it knows of every answered commit. */
+import type { NodeId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Doubt } from "./doubt.ts";
 import { isWhole, type owedOperation, type Report } from "./requests.ts";
@@ -11,6 +12,8 @@ export type CaughtUp = "whole" | "doubtful" | "degraded";
 
 interface CatchUpOptions {
   readonly operation: typeof owedOperation;
+  /** The only node to ask. Without it, all are asked. */
+  readonly only?: NodeId;
   readonly doubt: Doubt;
   readonly receive: (report: Report) => void;
 }
@@ -38,9 +41,10 @@ export class CatchUp {
 
   async #collect(): Promise<CaughtUp> {
     const { requests, self } = this.#runtime;
-    const { operation, doubt, receive } = this.#options;
+    const { operation, only, doubt, receive } = this.#options;
     this.#hasRoundBegun = true;
-    const asked = [self, ...requests.peers].map(async (node) => {
+    const nodes = only === undefined ? [self, ...requests.peers] : [only];
+    const asked = nodes.map(async (node) => {
       const report = await requests.ask(node, operation, self, { timeoutMs: owedTimeoutMs });
       receive(report);
       if (report.isDegraded) return "degraded";

@@ -23,6 +23,8 @@ interface Host {
   readonly ledger: Ledger;
   /** Whether a report is under way, or waits to be repeated. */
   isReporting: boolean;
+  /** Whether the next report has a mark that the host should know before its next run. */
+  isHurried: boolean;
   timer: Timer | undefined;
 }
 
@@ -89,7 +91,10 @@ export class Interests {
   mark(tag: ReadTag, mark: Mark): void {
     if (tagAbove(tag) === undefined) return;
     const marked = tagBelow(tag, mark);
-    if (!this.#hostOf(tag).ledger.has(marked)) this.hold(marked, () => undefined);
+    const host = this.#hostOf(tag);
+    if (host.ledger.has(marked)) return;
+    if (mark === "(once)") host.isHurried = true;
+    this.hold(marked, () => undefined);
   }
 
   /** Has a run repeated, and releases all that this node holds under the tag. */
@@ -105,7 +110,7 @@ export class Interests {
     if (tag === unfollowed || this.#firingLater.has(tag)) return;
     this.#firingLater.add(tag);
     const timer = this.#runtime.scheduler.after(readAgainMs, () => this.fire(tag));
-    this.mark(tag, "(untracked)");
+    this.mark(tag, "(once)");
     this.hold(tag, () => {
       timer.cancel();
       this.#firingLater.delete(tag);
@@ -155,7 +160,7 @@ export class Interests {
     const node = hostOf(tag);
     let host = this.#hosts.get(node);
     if (host === undefined) {
-      host = { node, ledger: new Ledger(), isReporting: false, timer: undefined };
+      host = { node, ledger: new Ledger(), isReporting: false, isHurried: false, timer: undefined };
       this.#hosts.set(node, host);
     }
     return host;
@@ -165,7 +170,7 @@ export class Interests {
   #plan(host: Host): void {
     const { ledger } = host;
     if (host.isReporting) return;
-    if (ledger.isUrgent || ledger.fillsReport) this.#reportSoon(host);
+    if (ledger.isUrgent || ledger.fillsReport || host.isHurried) this.#reportSoon(host);
     else if (ledger.hasNews)
       host.timer ??= this.#runtime.scheduler.after(gatherMs, () => this.#reportSoon(host));
     else if (ledger.isEmpty) this.#forget(host);
@@ -182,6 +187,7 @@ export class Interests {
     const runtime = this.#runtime;
     const { node, ledger } = host;
     const report = ledger.report(runtime.self);
+    host.isHurried = false;
     runtime.requests
       .ask(node, reportOperation, report, requestOptions)
       .then(

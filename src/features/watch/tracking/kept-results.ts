@@ -1,6 +1,6 @@
 /** The results of the nested queries that watched queries have called from this node, within a bound. */
 import type { NodePlatform } from "../../../platform/platform.ts";
-import type { ReadTag } from "./read-tags.ts";
+import { hostOf, seriesOf, type ReadTag } from "./read-tags.ts";
 import { reuseMs } from "./read-tree.ts";
 
 /** The share of a node's heap that kept results may take. */
@@ -31,6 +31,8 @@ export class KeptResults {
   readonly #scopes = new Map<string, Scope>();
   /** All entries, oldest first. */
   readonly #byTag = new Map<ReadTag, Entry>();
+  /** The tags of the entries, by the watched query that they were computed for. */
+  readonly #bySeries = new Map<string, Set<ReadTag>>();
   #bytes = 0;
 
   constructor(platform: Pick<NodePlatform, "clock" | "heapBytesMax">) {
@@ -44,6 +46,11 @@ export class KeptResults {
   /** Returns the results of a scope by their keys. */
   of(scope: string): ReadonlyMap<string, KeptResult> | undefined {
     return this.#scopes.get(scope)?.entries;
+  }
+
+  /** Returns the tags of all results that belong to the series of a tag. */
+  inSeriesOf(tag: ReadTag): ReadTag[] {
+    return [...(this.#bySeries.get(seriesKeyOf(tag)) ?? [])];
   }
 
   /**
@@ -76,6 +83,8 @@ export class KeptResults {
     const entry = { tag, value: copy, scope, key, keptAt: this.#platform.clock.now() };
     scope.entries.set(key, entry);
     this.#byTag.set(tag, entry);
+    const series = seriesKeyOf(tag);
+    this.#bySeries.set(series, (this.#bySeries.get(series) ?? new Set<ReadTag>()).add(tag));
     this.#bytes += bytesOfEntry(entry);
     return true;
   }
@@ -85,12 +94,20 @@ export class KeptResults {
     if (entry === undefined) return;
     const { scope } = entry;
     this.#byTag.delete(tag);
+    const series = seriesKeyOf(tag);
+    const tags = this.#bySeries.get(series)!;
+    tags.delete(tag);
+    if (tags.size === 0) this.#bySeries.delete(series);
     scope.entries.delete(entry.key);
     this.#bytes -= bytesOfEntry(entry);
     if (scope.entries.size > 0) return;
     this.#scopes.delete(scope.name);
     this.#bytes -= bytesOfScope(scope);
   }
+}
+
+function seriesKeyOf(tag: ReadTag): string {
+  return `${seriesOf(tag)}@${hostOf(tag)}`;
 }
 
 function bytesOfScope({ name }: Scope): number {

@@ -45,6 +45,8 @@ export class KeyInterests {
     const { metadata } = turn.request;
     if (metadata.readTag === "") return;
     if (turn.hasReadTime) this.#interests.mark(metadata.readTag, "(time)");
+    // The caller may catch the failure, and its result must not preserve it.
+    if (outcome.type === "failed") this.#interests.mark(metadata.readTag, "(once)");
     if (!noteEndOfRun(turn) && turn.wasStuck) this.#interests.fire(metadata.readTag, "stuck");
     // A query may catch the failure of a read that no node has recorded. And a node without a
     // majority may never learn that others serve its keys.

@@ -17,9 +17,10 @@ export const unfollowed: ReadTag = "@";
 
 /**
  * What a node can tell a host about a nested query, by holding a tag of this name below the query's:
- * that it has read the time, or that one of its reads is not tracked.
+ * that it has read the time, or that its outcome is good for one run only, because it has failed or
+ * one of its reads is not tracked.
  */
-export type Mark = "(time)" | "(untracked)";
+export type Mark = "(time)" | "(once)";
 
 const reusing = "+";
 const sealed = "!";
@@ -73,6 +74,11 @@ export function runOf(tag: ReadTag): string {
   const path = pathOf(tag);
   const end = path.indexOf("/");
   return end < 0 ? path : path.slice(0, end);
+}
+
+/** Returns the tag of the run in which a tag was made. */
+export function runTagOf(tag: ReadTag): ReadTag {
+  return `${runOf(tag)}@${hostOf(tag)}`;
 }
 
 export function seriesOf(tag: ReadTag): string {

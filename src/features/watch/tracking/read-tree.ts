@@ -3,10 +3,17 @@
  * queries below that, on all nodes. It decides which results may be reused. This is pure.
  */
 import type { NodeId } from "../../../model/ids.ts";
-import { isMark, isReusing, runOf, tagAbove, tagOfRun, type ReadTag } from "./read-tags.ts";
+import { isMark, isReusing, tagAbove, tagOfRun, type ReadTag } from "./read-tags.ts";
 
 /** How long a result may be reused. Any query may have read an outside service. */
 export const reuseMs = { any: 60_000, withTime: 10_000 };
+
+export interface Run {
+  readonly tag: ReadTag;
+  readonly beganAt: number;
+  /** The number that the roll call gave to the run, or `Infinity` until it has ended. */
+  endedAs: number;
+}
 
 /** A run, a nested query or a mark. */
 interface Read {
@@ -14,8 +21,8 @@ interface Read {
   readonly holders: NodeId[];
   /** What the query has called or reused. A reused result may be below several queries. */
   readonly below: Read[];
-  /** When the run began in which the query ran. */
-  readonly beganAt: number;
+  /** The run in which the query ran. */
+  readonly run: Run;
   /** The time from which neither this result nor any that is built on it may be reused. */
   endsAt: number;
   /** The number of the latest run whose result is built on this one. */
@@ -30,7 +37,6 @@ export class ReadTree {
   readonly #release: Release;
   readonly #reads = new Map<ReadTag, Read>();
   #run = 0;
-  #runName = "";
 
   constructor(series: string, release: Release) {
     this.series = series;
@@ -42,12 +48,11 @@ export class ReadTree {
     return isReusing(this.series);
   }
 
-  /** Begins a run, and returns its tag. The results of the last one stay until `endRun`. */
-  beginRun(host: NodeId, now: number): ReadTag {
-    const tag = tagOfRun(this.series, ++this.#run, host);
-    this.#runName = runOf(tag);
-    this.#reads.set(tag, { holders: [], below: [], beganAt: now, endsAt: now, usedIn: this.#run });
-    return tag;
+  /** Begins a run. The results of the last one stay until `endRun`. */
+  beginRun(host: NodeId, now: number): Run {
+    const run = { tag: tagOfRun(this.series, ++this.#run, host), beganAt: now, endedAs: Infinity };
+    this.#reads.set(run.tag, { holders: [], below: [], run, endsAt: now, usedIn: this.#run });
+    return run;
   }
 
   /** Releases all that the latest run has not used. */
@@ -66,9 +71,11 @@ export class ReadTree {
     return read !== undefined;
   }
 
-  isHeldBy(node: NodeId): boolean {
-    for (const { holders } of this.#reads.values()) if (holders.includes(node)) return true;
-    return false;
+  /** Returns the nodes that have reported holding any of the tags. */
+  holders(): Set<NodeId> {
+    const nodes = new Set<NodeId>();
+    for (const { holders } of this.#reads.values()) for (const node of holders) nodes.add(node);
+    return nodes;
   }
 
   /** Notes that something read under a tag has changed. Returns whether the latest run has used it. */
@@ -78,20 +85,19 @@ export class ReadTree {
     return read?.usedIn === this.#run;
   }
 
-  /** Whether a result is from an earlier run, and nothing at or below it has changed or is too old. */
-  mayReuse(tag: ReadTag, now: number): boolean {
+  /** Returns the run that computed a result, unless anything at or below it has changed or is too old. */
+  originIfValid(tag: ReadTag, now: number): Run | undefined {
     const read = this.#find(tag);
-    return read !== undefined && runOf(tag) !== this.#runName && lasts(read, now);
+    return read !== undefined && now < endOf(read) ? read.run : undefined;
   }
 
-  /** Makes a result part of the latest run if it may be reused, and returns whether it has. */
-  reuse(caller: ReadTag, tag: ReadTag, now: number): boolean {
-    const above = this.#find(caller);
-    if (above?.usedIn !== this.#run || !this.mayReuse(tag, now)) return false;
-    const read = this.#reads.get(tag)!;
+  /** Makes a result part of the latest run. Returns when it is too old, or `-Infinity` if it has changed. */
+  reuse(caller: ReadTag, tag: ReadTag): number {
+    const [above, read] = [this.#find(caller), this.#find(tag)];
+    if (above === undefined || read === undefined) return -Infinity;
     above.below.push(read);
     this.#use(read);
-    return true;
+    return endOf(read);
   }
 
   #use(read: Read): void {
@@ -107,8 +113,8 @@ export class ReadTree {
     const caller = tagAbove(tag);
     const above = caller === undefined ? undefined : this.#find(caller);
     if (above === undefined) return undefined;
-    const { beganAt, usedIn } = above;
-    const read = { holders: [], below: [], beganAt, endsAt: beganAt + lifeMsOf(tag), usedIn };
+    const { run, usedIn } = above;
+    const read = { holders: [], below: [], run, endsAt: run.beganAt + lifeMsOf(tag), usedIn };
     above.below.push(read);
     this.#reads.set(tag, read);
     return read;
@@ -120,11 +126,11 @@ export class ReadTree {
   }
 }
 
-function lasts({ endsAt, below }: Read, now: number): boolean {
-  return now < endsAt && below.every((read) => lasts(read, now));
+function endOf({ endsAt, below }: Read): number {
+  return below.reduce((earliest, read) => Math.min(earliest, endOf(read)), endsAt);
 }
 
 function lifeMsOf(tag: ReadTag): number {
-  if (isMark(tag, "(untracked)")) return 0;
+  if (isMark(tag, "(once)")) return 0;
   return isMark(tag, "(time)") ? reuseMs.withTime : reuseMs.any;
 }

@@ -1,4 +1,4 @@
-/** What nodes exchange to track the reads of watched queries. All requests are safe to repeat. */
+/** What nodes exchange to track the reads of watched queries. A repeated request does no harm. */
 import type { NodeId } from "../../../model/ids.ts";
 import type { RequestName } from "../../../runtime/operations.ts";
 import type { ReadTag } from "./read-tags.ts";
@@ -19,6 +19,9 @@ export interface Report {
   readonly doubtCount: number;
 }
 
+/** Earlier results that a query has been given instead of calling for them. */
+export type Reused = readonly [caller: ReadTag, results: readonly ReadTag[]];
+
 /** Sends a report to a host, which answers with the held runs that are over. */
 export const reportOperation: RequestName<Report, readonly ReadTag[]> = "(reads-report)";
 /** Asks a node for the report that it owes the given host, and whether it serves any key degraded. */
@@ -26,11 +29,16 @@ export const owedOperation: RequestName<NodeId, Report & { readonly isDegraded: 
   "(reads-owed)";
 /** Like `owedOperation`, but a run with an untracked read still waits its second. Since protocol 15. */
 export const changedOperation: typeof owedOperation = "(reads-changed)";
-/** Asks a host which results a caller may reuse, and makes those part of its run. Since protocol 15. */
+/** Asks a host which of the results that a node keeps a run may reuse. Since protocol 15. */
 export const reuseOperation: RequestName<
-  readonly [caller: ReadTag, results: readonly ReadTag[]],
+  readonly [from: NodeId, run: ReadTag, results: readonly ReadTag[]],
   readonly boolean[]
 > = "(reads-reuse)";
+/**
+ * Asks a node what a run has reused there, and ends that run's reuse. The answer is `null` if the
+ * node does not know, also when it is asked again. Since protocol 15.
+ */
+export const reusedOperation: RequestName<ReadTag, readonly Reused[] | null> = "(reads-reused)";
 /** Asks a node for its report to the given host as it stands. */
 export const heldOperation: RequestName<NodeId, Report> = "(reads-held)";
 /** Tells a node that runs are over. */
@@ -41,7 +49,7 @@ export const requestOptions = { timeoutMs: 10_000 };
 export const tagsAtOnce = 4_096;
 /** How long requests wait that are not urgent, or have failed. */
 export const gatherMs = 250;
-/** How long a host waits for all nodes' reports, before a run does without earlier results. */
+/** How long a run waits for an answer about reuse, before it does without earlier results. */
 export const reuseWaitMs = 250;
 
 /** Whether a report holds all that its node has to tell. */

@@ -14,7 +14,10 @@ export class RollCall {
   readonly #receive: (report: Report) => void;
   /** For each node, how many runs had ended when it was asked the last question that it answered. */
   readonly #answered = new Map<NodeId, number>();
-  readonly #asking = new Set<NodeId>();
+  /** When each question was asked that is still open. */
+  readonly #asking = new Map<NodeId, number>();
+  /** How long each node's last question was open. */
+  readonly #tookMs = new Map<NodeId, number>();
   #endedCount = 0;
   #nextAt = 0;
 
@@ -33,6 +36,12 @@ export class RollCall {
     return run <= (this.#answered.get(node) ?? 0);
   }
 
+  /** How long a node can be expected to take for an answer, judging by its latest questions. */
+  lagMsOf(node: NodeId): number {
+    const now = this.#runtime.platform.clock.now();
+    return Math.max(this.#tookMs.get(node) ?? 0, now - (this.#asking.get(node) ?? now));
+  }
+
   /** Asks the nodes that have not answered for the latest run. */
   ask(): void {
     const { requests, self, platform } = this.#runtime;
@@ -45,11 +54,13 @@ export class RollCall {
   }
 
   async #askOne(node: NodeId, count: number): Promise<void> {
-    const { requests, self } = this.#runtime;
-    this.#asking.add(node);
+    const { requests, self, platform } = this.#runtime;
+    const askedAt = platform.clock.now();
+    this.#asking.set(node, askedAt);
     const asked = requests.ask(node, heldOperation, self, requestOptions);
     const report = await asked.catch(() => undefined);
     this.#asking.delete(node);
+    this.#tookMs.set(node, platform.clock.now() - askedAt);
     if (report === undefined) return;
     this.#receive(report);
     if (isWhole(report)) this.#answered.set(node, count);

@@ -1,31 +1,30 @@
 /**
  * The host's side of read tracking: gives each run of a watched query a tag, and makes the query's
  * selection stale when a node reports something that the run has used, or when a report may have been
- * lost. It also tells the callers of nested queries which earlier results they may reuse.
+ * lost. The outcome of a run that has reused results is held back until those are checked.
  */
 import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
+import type { Timer } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Selection } from "../subscriptions/selection.ts";
 import type { QueryOutcome } from "../subscriptions/watchers.ts";
 import { CatchUp, type CaughtUp } from "./catch-up.ts";
 import { Doubt } from "./doubt.ts";
 import { newSeries, seriesOf, type ReadTag } from "./read-tags.ts";
-import { ReadTree } from "./read-tree.ts";
+import { ReadTree, type Run } from "./read-tree.ts";
 import {
-  changedOperation,
   gatherMs,
   owedOperation,
   releaseOperation,
   requestOptions,
-  reuseWaitMs,
   tagsAtOnce,
   type Cause,
   type Report,
 } from "./requests.ts";
+import { ReuseChecks, type Offers } from "./reuse-checks.ts";
 import { RollCall } from "./roll-call.ts";
 import { RunQueue } from "./run-queue.ts";
-import { within } from "./within.ts";
 
 /** A query rests for twice as long as it has run, up to a bound. */
 const rest = { factor: 2, maxMs: 1_000 };
@@ -50,8 +49,12 @@ interface Tracked {
   reads: ReadTree | undefined;
   /** Whether the latest run is not known to be stale. */
   isCurrent: boolean;
-  /** Whether all changes from before the latest run are known, once that run has had to find out. */
-  caughtUp: Promise<CaughtUp | undefined> | undefined;
+  /** What the current run has been offered for reuse, until its query has ended. */
+  offers: Offers | undefined;
+  /** Whether the next run must reuse nothing. */
+  startsAfresh: boolean;
+  /** Runs the query afresh when a result that the latest run has reused is too old. */
+  renewal: Timer | undefined;
   /** The number that the roll call gave to the latest run, or `Infinity` until that has ended. */
   endedAs: number;
   restsUntil: number;
@@ -70,7 +73,7 @@ export class TrackedQueries {
   /** The tags that are no longer needed, by the node that has yet to be told. */
   readonly #unreleased = new Map<NodeId, ReadTag[]>();
   readonly #forSync: CatchUp;
-  readonly #forReuse: CatchUp;
+  readonly #reuse: ReuseChecks;
   #seriesCount = 0;
   #isLookPlanned = false;
 
@@ -81,7 +84,7 @@ export class TrackedQueries {
     const [{ doubt }, receive] = [this, (report: Report): void => void this.receive(report)];
     this.#rollCall = new RollCall(runtime, receive);
     this.#forSync = new CatchUp(runtime, { operation: owedOperation, doubt, receive });
-    this.#forReuse = new CatchUp(runtime, { operation: changedOperation, doubt, receive });
+    this.#reuse = new ReuseChecks(runtime, { doubt, rollCall: this.#rollCall, receive });
     this.#queue = new RunQueue(runtime.scheduler, (tracked) => {
       runtime.defects.run(() => this.#begin(tracked));
     });
@@ -129,20 +132,10 @@ export class TrackedQueries {
     return this.#forSync.next();
   }
 
-  /** Answers for each result whether a caller may reuse it. Those become part of the caller's run. */
-  async reuse(caller: ReadTag, results: readonly ReadTag[]): Promise<boolean[]> {
-    const { platform, scheduler } = this.#runtime;
-    const tracked = this.#bySeries.get(seriesOf(caller));
-    const reads = tracked?.reads;
-    const isOfUse = results.some((tag) => reads?.mayReuse(tag, platform.clock.now()));
-    if (tracked === undefined || !isOfUse) return results.map(() => false);
-    // A report may be on its way, and the run must not show a later change without that one.
-    tracked.caughtUp ??= this.#isUpgraded()
-      ? within(scheduler, reuseWaitMs, this.#forReuse.next())
-      : Promise.resolve("doubtful");
-    const isSure = (await tracked.caughtUp) === "whole";
-    const now = platform.clock.now();
-    return results.map((tag) => isSure && reads!.reuse(caller, tag, now));
+  /** Answers for each result whether a node may reuse it in a run. An empty answer allows none. */
+  offer(caller: NodeId, run: ReadTag, results: readonly ReadTag[]): boolean[] {
+    const offers = this.#bySeries.get(seriesOf(run))?.offers;
+    return offers?.run.tag === run ? this.#reuse.offer(offers, caller, results) : [];
   }
 
   /** Whether all nodes take part in reuse. Those of 0.7.0 do not say when a query reads the time. */
@@ -156,7 +149,8 @@ export class TrackedQueries {
     const { selection } = tracked;
     const mayReuse = this.#options.mayReuse(selection) && this.#isUpgraded();
     const isForNewWatcher = selection.runCount <= selection.firstRunOfNewest;
-    if (!mayReuse || isForNewWatcher || tracked.reads?.isReusing !== true) this.#dropReads(tracked);
+    const isAfresh = !mayReuse || isForNewWatcher || tracked.startsAfresh;
+    if (isAfresh || tracked.reads?.isReusing !== true) this.#dropReads(tracked);
     if (tracked.reads !== undefined) return tracked.reads;
     // No run relies on what the nodes in doubt may have failed to report.
     if (this.#bySeries.size === 0 && this.doubt.isRaised) this.doubt.take();
@@ -174,31 +168,61 @@ export class TrackedQueries {
     const beganAt = platform.clock.now();
     if (!this.#isLookPlanned) scheduler.after(look.everyMs, this.#look);
     this.#isLookPlanned = true;
-    const tag = this.#readsFor(tracked).beginRun(self, beganAt);
+    const reads = this.#readsFor(tracked);
+    const run = reads.beginRun(self, beganAt);
+    const offers = { reads, run, callers: new Set<NodeId>(), newest: 0 };
+    tracked.renewal?.cancel();
     tracked.isCurrent = true;
-    tracked.caughtUp = undefined;
+    tracked.offers = offers;
     tracked.endedAs = Infinity;
     const done = (outcome: QueryOutcome): void => {
-      const leastMs = Math.min(leastRest.maxMs, leastRest.perQueryMs * this.#queue.size);
-      this.#queue.delete(tracked);
-      tracked.reads?.endRun();
-      tracked.endedAs = this.#rollCall.ended();
-      this.#options.answered(selection, tracked.refusal ?? outcome);
-      // Comparing a large result with the last one can take longer than computing it.
-      const now = platform.clock.now();
-      const restMs = Math.max(leastMs, rest.factor * (now - beganAt));
-      tracked.restsUntil = now + Math.min(rest.maxMs, restMs);
+      tracked.offers = undefined;
+      if (offers.callers.size === 0 || !isShown(outcome)) return this.#end(tracked, run, outcome);
+      this.#checked(tracked, offers, outcome)
+        .then((checked) => this.#end(tracked, run, checked))
+        .catch((error: unknown) => this.#runtime.defects.note(error));
     };
-    if (tracked.refusal === undefined) this.#options.run(selection, tag, done);
+    if (tracked.refusal === undefined) this.#options.run(selection, run.tag, done);
     else done(tracked.refusal);
+  }
+
+  /** Returns the outcome of a run if all that it has reused still holds, and plans its renewal. */
+  async #checked(tracked: Tracked, offers: Offers, outcome: QueryOutcome): Promise<QueryOutcome> {
+    const { platform, scheduler } = this.#runtime;
+    const endsAt = await this.#reuse.check(offers);
+    if (endsAt === undefined || tracked.reads !== offers.reads) return { type: "outdated" };
+    if (endsAt === Infinity) return outcome;
+    // A reused result may depend on the time or an outside service, and no write may ever follow.
+    tracked.renewal = scheduler.after(Math.max(0, endsAt - platform.clock.now()), () => {
+      tracked.startsAfresh = true;
+      this.#invalidate(tracked);
+    });
+    return outcome;
+  }
+
+  #end(tracked: Tracked, run: Run, outcome: QueryOutcome): void {
+    const leastMs = Math.min(leastRest.maxMs, leastRest.perQueryMs * this.#queue.size);
+    this.#queue.delete(tracked);
+    tracked.reads?.endRun();
+    tracked.endedAs = run.endedAs = this.#rollCall.ended();
+    // Reuse may be what has kept this run from a result, and must not do so twice in a row.
+    tracked.startsAfresh = !isShown(outcome);
+    this.#options.answered(tracked.selection, tracked.refusal ?? outcome);
+    if (outcome.type === "outdated") return;
+    // Comparing a large result with the last one can take longer than computing it.
+    const now = this.#runtime.platform.clock.now();
+    const restMs = Math.max(leastMs, rest.factor * (now - run.beganAt));
+    tracked.restsUntil = now + Math.min(rest.maxMs, restMs);
   }
 
   readonly #look = (): void => {
     this.#isLookPlanned = this.#bySelection.size > 0;
     if (!this.#isLookPlanned) return;
     const nodes = this.doubt.take();
-    const mayHaveRead = ({ reads, endedAs }: Tracked): boolean =>
-      nodes.some((node) => !this.#rollCall.covers(node, endedAs) || reads!.isHeldBy(node));
+    const mayHaveRead = ({ reads, endedAs }: Tracked): boolean => {
+      const holders = reads!.holders();
+      return nodes.some((node) => !this.#rollCall.covers(node, endedAs) || holders.has(node));
+    };
     const doubted = nodes.length === 0 ? [] : [...this.#bySeries.values()].filter(mayHaveRead);
     const delayMs = Math.min(look.maxMs, look.everyMs + look.perQueryMs * doubted.length);
     this.#runtime.scheduler.after(delayMs, this.#look);
@@ -219,6 +243,7 @@ export class TrackedQueries {
   #dropReads(tracked: Tracked): void {
     if (tracked.reads === undefined) return;
     this.#bySeries.delete(tracked.reads.series);
+    tracked.renewal?.cancel();
     tracked.reads.clear();
     tracked.reads = undefined;
   }
@@ -250,7 +275,19 @@ const tooLarge: QueryOutcome = {
     "read one page at a time, use ctx.total, or call the query instead",
 };
 
+/** Whether watchers are given an outcome. After any other, the query runs again. */
+function isShown({ type }: QueryOutcome): boolean {
+  return type === "value" || type === "failed";
+}
+
 function newTracked(selection: Selection): Tracked {
-  const unset = { reads: undefined, caughtUp: undefined, refusal: undefined };
-  return { selection, isCurrent: false, endedAs: Infinity, restsUntil: 0, ...unset };
+  const unset = { reads: undefined, offers: undefined, renewal: undefined, refusal: undefined };
+  return {
+    selection,
+    isCurrent: false,
+    startsAfresh: false,
+    endedAs: Infinity,
+    restsUntil: 0,
+    ...unset,
+  };
 }

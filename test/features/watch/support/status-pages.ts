@@ -12,6 +12,10 @@ import { VirtualCluster } from "../../../node/support/virtual-cluster.ts";
 /** The queries of monitors and groups that have run, as their keys. */
 const ran: string[] = [];
 const counted = <T>(key: string, result: T): T => (ran.push(key), result);
+/** An outside service, whose changes no node learns of. */
+export const service = { value: 0 };
+/** Lets a test hold a run of `checkedLast`. */
+export const pause = { ended: Promise.resolve() };
 const define = defineFunction.with({ strict: true });
 
 /** It is called `ledger`, so that `keyLedBy` finds its keys. */
@@ -31,6 +35,7 @@ const ledger = define({
     signed: (ctx) => counted(ctx.key, `${ctx.state.beats.value} for ${ctx.caller.principal}`),
     needed: (ctx) => counted(ctx.key, ctx.state.beats.value) || ctx.fail("not_found", "no beat"),
     nothing: (ctx) => counted(ctx.key, undefined),
+    outside: (ctx) => counted(ctx.key, service.value),
   },
 });
 
@@ -46,12 +51,24 @@ const group = define({
       ),
     up: (ctx) => counted(ctx.key, ctx.find(ledger, { isUp: true }).page({ query: "beats" })),
     clocks: (ctx) => counted(ctx.key, ctx.queryMany(ledger, ctx.state.keys.value, "clock")),
+    outside: (ctx) => counted(ctx.key, ctx.queryMany(ledger, ctx.state.keys.value, "outside")),
+    async inTurn(ctx) {
+      let sum = 0;
+      for (const key of ctx.state.keys.value) sum += await ctx.get(ledger, key).beats();
+      return counted(ctx.key, sum);
+    },
+    caught: (ctx) =>
+      counted(
+        ctx.key,
+        ctx.queryMany(ledger, ["absent"], "needed").catch(() => "none"),
+      ),
     atOnce: transaction((ctx) => ctx.queryMany(ledger, ctx.state.keys.value, "beats")),
     clocksAtOnce: transaction((ctx) => ctx.queryMany(ledger, ctx.state.keys.value, "clock")),
   },
 });
 
-type GroupQuery = "many" | "each" | "up" | "clocks" | "atOnce" | "clocksAtOnce";
+type GroupQuery =
+  "many" | "each" | "up" | "clocks" | "outside" | "inTurn" | "caught" | "atOnce" | "clocksAtOnce";
 
 const page = define({
   queries: {
@@ -84,6 +101,14 @@ const page = define({
       boxes.push(...(await ctx.queryMany(ledger, ["m1"], "boxed")));
       const length = ({ list, bytes }: (typeof boxes)[0]) => list.push(0) + ++bytes[0]!;
       return [tick, ...boxes.map(length)];
+    },
+    /** Reads a secret after a pause, and only then checks the ban, which is safe without a snapshot. */
+    async checkedLast(ctx, { ban, secret }: { ban: string; secret: string }) {
+      await ctx.queryMany(ledger, ["tick", "m0"], "beats");
+      await pause.ended;
+      const shown = await ctx.get(ledger, secret).times(await ctx.get(ledger, "tick").beats());
+      if ((await ctx.get(ledger, ban).beats()) > 0) ctx.fail("permission_denied", "banned");
+      return shown;
     },
     async guarded(ctx, { ban, secret }: { ban: string; secret: string }) {
       if ((await ctx.get(ledger, ban).beats()) > 0) ctx.fail("permission_denied", "banned");
@@ -129,6 +154,18 @@ export async function statusPages(cluster = new VirtualCluster()) {
     featureAt,
     beat,
     runsOf,
+    /** Counts the requests of one kind that a node makes from now on, and loses them if told to. */
+    intercept(host: string, name: string, { areLost = false } = {}) {
+      const { requests } = cluster.node(host).parts;
+      const ask = requests.ask.bind(requests);
+      const made = { count: 0 };
+      requests.ask = (node, operation, ...rest) => {
+        if (operation !== name) return ask(node, operation, ...rest);
+        made.count += 1;
+        return areLost ? new Promise(() => undefined) : ask(node, operation, ...rest);
+      };
+      return made;
+    },
     runsOfBeat: (key: string) => runsOf(() => beat(key)),
     list: (key: string, keys: string[]) => cluster.settled(client.get("group", key).list(keys)),
     /** Takes all values of a watch as they come, and resolves once there is one. */
