@@ -11,6 +11,8 @@ export interface Renewal {
   readonly isCalm: boolean;
   /** Whether other renewals call its busy keys in another order. */
   readonly mayCircle: boolean;
+  /** Whether its runs may get far less time than their deadline, so that a mere queue outlasts one. */
+  readonly isRushed?: boolean;
   /** The errors of the nested calls of all its runs. */
   readonly errors: ErrorCode[];
   answer: "ok" | "failed" | "unknown";
@@ -49,11 +51,11 @@ export function judgeEntries(renewal: Renewal, entriesAt: EntriesAt, violations:
 
 /** L3 and L4. */
 export function judgeWaits(renewal: Renewal, violations: Violations): void {
-  const { plan, isCalm, mayCircle, errors } = renewal;
+  const { plan, isCalm, mayCircle, isRushed = false, errors } = renewal;
   if (!isCalm) return;
   const what = (): string =>
     `${nameOf(plan)}, which calls ${plan.path.join(" → ")}, met ${errors.join(", ")}`;
-  violations.check("L3", !errors.includes("deadline_exceeded"), what);
+  violations.check("L3", isRushed || !errors.includes("deadline_exceeded"), what);
   if (!mayCircle) violations.check("L4", !errors.includes("aborted"), what);
 }
 

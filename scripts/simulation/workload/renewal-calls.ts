@@ -176,6 +176,7 @@ export class RenewalCalls {
       ...kind,
       plan,
       dueAt,
+      isRushed: trigger === "send" && this.#scenario.buggify.deliveryWindowMs !== undefined,
       errors: [],
       answer: "unknown",
       cancelledAt: undefined,
