@@ -92,6 +92,8 @@ export interface Requester extends Pick<
   readonly inSession?: boolean;
   /** Adds to the caller's session the log positions that the answer reflects. */
   readonly noteSeen?: ((seen: readonly SeenPosition[]) => void) | undefined;
+  /** Tells a watched query that the answer rests on a copy without a majority. */
+  readonly noteDegraded?: (() => void) | undefined;
 }
 
 /**

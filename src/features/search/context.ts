@@ -45,7 +45,8 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       if (chain.length > limits.callDepthMax) throw tooDeep(turn.label);
       const { request, trace, deadlineAt, signal } = turn;
       const { principal, readTag, inSession } = request.metadata;
-      const outside = { principal, chain, trace: trace.traceparent, readTag };
+      const noteDegraded = readTag === "" ? undefined : () => turn.noteDegradedRead();
+      const outside = { principal, chain, trace: trace.traceparent, readTag, noteDegraded };
       const requester: Requester = inSession
         ? { ...outside, inSession, noteSeen: (seen) => noteSearched(turn, seen) }
         : outside;

@@ -251,6 +251,9 @@ test("a watch shows degraded writes on its side of a split, and the others after
   const { request } = client.get("view", "v").watch("joined", ["x", "y"]);
   const full = connection.watch({ ...request, saysDegraded: true });
   assert.deepEqual(await follow(full).next(), { value: "here,", degraded: true });
+  const many = client.get("view", "v").watch("many", 20).request;
+  const fullMany = connection.watch({ ...many, saysDegraded: true });
+  assert.deepEqual(await follow(fullMany).next(), { value: 20, degraded: true });
   cluster.network.healAll();
   await joined.shows("here,there");
 });

@@ -40,7 +40,7 @@ export interface Batch {
   readonly query: string;
   /** The encoded input, empty if there is none. */
   readonly input: Uint8Array;
-  readonly requester: Omit<Requester, "noteSeen">;
+  readonly requester: Omit<Requester, "noteSeen" | "noteDegraded">;
   /** The conditions by which the keys were found, if they were. */
   readonly where?: unknown;
   /** For each key, the tag that replaces the requester's. Since protocol 15. */

@@ -175,6 +175,7 @@ function call({ calls }: Runtime, { request, batch }: Gathering, key: string): P
   return new Promise((resolve) => {
     calls.ask({ functionName, key, operation, input, metadata, timeoutMs, ...rest }, (end) => {
       if (end.type === "failed") return resolve(failureOf(end.error));
+      if (end.degraded === true) request.requester?.noteDegraded?.();
       const result = resultOf(end);
       const bytes = end.taken === undefined ? end.value.length : plainBytes(end.taken);
       resolve({ type: "ok", bytes, ...(result !== undefined && { result }) });
