@@ -112,5 +112,5 @@ export interface LoopDelay {
    * waited because the process stalled. It is 0 if there was no stall.
    * @param timeoutMs the timeout of the call that is read; shorter ones make the measurement finer
    */
-  unreadMs?(now: number, timeoutMs: number): number;
+  unreadMs?(now: number, timeoutMs?: number): number;
 }

@@ -45,7 +45,7 @@ export class NodeLoopDelay implements LoopDelay {
     return ms;
   }
 
-  unreadMs(now: number, timeoutMs: number): number {
+  unreadMs(now: number, timeoutMs = 0): number {
     this.#start();
     if (timeoutMs < longTimeoutMs) this.#quicken(now);
     if (this.#stalls.length > 0) return Math.max(0, now - this.#stalls[0]!);
