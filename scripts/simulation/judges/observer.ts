@@ -140,9 +140,14 @@ export class Observer {
     mayBeGone: (name: EntityName) => boolean,
   ): void {
     if (this.#faults.lossy.length > 0) return;
+    const counts = this.#cluster.allLives.flatMap(({ node }) => node?.parts.counts ?? []);
+    // A fork that had not heard of a reaped entity begins it anew with a low incarnation.
+    const mayBeginLow =
+      counts.some(({ reaped }) => reaped > 0) && counts.some(({ forksMerged }) => forksMerged > 0);
     for (const [name, { mark, vector }] of this.#known) {
       const entity = entityOf(name);
-      if (mayBeGone(name) && (entity === undefined || entity.incarnation > mark)) continue;
+      const mayBeNew = (entity?.incarnation ?? Infinity) > mark || (mayBeginLow && mark % 2 === 1);
+      if (mayBeNew && mayBeGone(name)) continue;
       for (const [writer, sequence] of vector) {
         this.#violations.check(
           "P7",
