@@ -4,30 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { crdt, defineFunction, transaction } from "../../src/entry/main.ts";
 import { deferredMsMax } from "../../src/runtime/partitions/receipts.ts";
+import { item } from "./everyday-item.ts";
 import { openStage } from "./turns/stage.ts";
-
-const item = defineFunction.with({ strict: true })({
-  state: { count: crdt.counter() },
-  tasks: {
-    async work(task) {
-      await task.step("outside", () => 1);
-      await task.call("add");
-    },
-  },
-  queries: { value: (ctx) => ctx.state.count.value },
-  handlers: {
-    add: (ctx): void => ctx.state.count.add(1),
-    tell: (ctx, to: string): void => ctx.send(item, to).add(),
-    pay: transaction(async (ctx, to: string): Promise<void> => {
-      await ctx.get(item, to).add();
-      ctx.state.count.add(-1);
-    }),
-    later: (ctx): void => void ctx.schedule("add", { inMs: 500 }),
-    begin: (ctx): void => void ctx.start("work"),
-  },
-});
 
 const count = 40;
 const apartMs = 50;

@@ -1,20 +1,11 @@
 /** A delivered send that was still in its outbox at a crash does not take effect again, long after. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { periodMs } from "../../../src/runtime/scheduler/housekeeping.ts";
+import { item } from "../everyday-item.ts";
 
 const minuteMs = 60_000;
-
-const item = defineFunction.with({ strict: true })({
-  state: { count: crdt.counter() },
-  handlers: {
-    add: (ctx): void => ctx.state.count.add(1),
-    tell: (ctx, to: string): void => ctx.send(item, to).add(),
-  },
-  queries: { count: (ctx) => ctx.state.count.value },
-});
 
 test("a send takes effect once although its sender is down for a week, and its target in use", async () => {
   const functions = { item };
@@ -38,5 +29,5 @@ test("a send takes effect once although its sender is down for a week, and its t
   await cluster.restart(sender);
   await cluster.advance(minuteMs);
   assert.equal(cluster.node(sender).status().counters.outboxRedelivered, 1);
-  assert.equal(await node.get("item", key).count(), 3);
+  assert.equal(await node.get("item", key).value(), 3);
 });

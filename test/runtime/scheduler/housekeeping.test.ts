@@ -1,25 +1,13 @@
 /** Commits that nobody waits for are made once a second, and nobody mistakes them for pending work. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction, transaction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { discardPendingOperation } from "../../../src/features/failed-sends/failed-send-operations.ts";
 import { pendingWorkOf } from "../../../src/node/reports/pending-work.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { Housekeeping, periodMs, waitingMax } from "../../../src/runtime/scheduler/housekeeping.ts";
+import { item } from "../everyday-item.ts";
 import { openStage } from "../turns/stage.ts";
-
-const item = defineFunction.with({ strict: true })({
-  state: { count: crdt.counter() },
-  handlers: {
-    add: (ctx): void => ctx.state.count.add(1),
-    tell: (ctx, to: string): void => ctx.send(item, to).add(),
-    pay: transaction(async (ctx, to: string): Promise<void> => {
-      await ctx.get(item, to).add();
-      ctx.state.count.add(-1);
-    }),
-  },
-});
 
 test("chores run together when the period ends, and those beyond the limit do not wait", async () => {
   const time = new VirtualTime({ seed: 1 });

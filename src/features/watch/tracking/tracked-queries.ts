@@ -81,7 +81,8 @@ export class TrackedQueries {
     this.#runtime = runtime;
     this.#options = options;
     this.doubt = new Doubt(runtime);
-    const [{ doubt }, receive] = [this, (report: Report): void => void this.receive(report)];
+    const { doubt } = this;
+    const receive = (report: Report): void => void this.receive(report);
     this.#rollCall = new RollCall(runtime, receive);
     this.#forSync = new CatchUp(runtime, { operation: owedOperation, doubt, receive });
     this.#reuse = new ReuseChecks(runtime, { doubt, rollCall: this.#rollCall, receive });
