@@ -3,11 +3,13 @@
  * time, for the simulator. Hosts have names; `ws://name:port` is an address in it. Its faults are
  * those of real networks and processes, by host names:
  *
- *   cut / heal     nothing arrives any more, in one or both directions, without an error (black hole)
- *   reset          connections between two hosts break; both ends notice
- *   crash          a process dies: peers see "lost", later dials are refused
- *   powerOff       a machine dies: peers see nothing until they ask, later dials time out
- *   setLink        delay distribution and bandwidth of one direction
+ *   cut / heal       nothing arrives in one or both directions, without an error (a black hole)
+ *   dropLargeFrames  a connection stands still from its first large frame on (a wrong MTU)
+ *   silence          open connections carry nothing, while new ones work (a NAT forgot them)
+ *   reset            connections between two hosts break; both ends notice
+ *   crash            a process dies: peers see "lost", later dials are refused
+ *   powerOff         a machine dies: peers see nothing until they ask, later dials time out
+ *   setLink          delay distribution and bandwidth of one direction
  *
  * After `crash` or `powerOff`, `transportFor` with the same name is the restart.
  */
@@ -112,8 +114,36 @@ export class MemoryNetwork {
   }
 
   /**
-   * Restores the traffic between two hosts that `cut` blocked. Data sent in the meantime now
-   * arrives on connections that are still open.
+   * Drops large frames from one host to another, as a link with a wrong MTU does. TCP keeps data in
+   * order, so a connection stands still in that direction from its first frame above `bytesMax` on.
+   * Other connections, also new ones, pass their small frames. `heal` ends the fault.
+   */
+  dropLargeFrames(from: string, to: string, bytesMax = 1400): void {
+    this.#path(from, to).dropFramesAbove(bytesMax);
+  }
+
+  /**
+   * Silences open connections between two hosts in both directions, as when a NAT forgets them.
+   * Neither end is told, and `heal` does not bring them back. New connections work. Returns the
+   * number of connections silenced.
+   * @param index selects one of the connections, counted from 0 in the order in which they were
+   *   accepted. Without it, all are silenced.
+   */
+  silence(a: string, b: string, index?: number): number {
+    const between = [...this.#ends.values()].filter(
+      ({ host, peerHost }) => host.name === a && peerHost.name === b,
+    );
+    const chosen = between.filter((_, at) => index === undefined || at === index);
+    for (const { out, peer } of chosen) {
+      out.silence();
+      this.#ends.get(peer)?.out.silence();
+    }
+    return chosen.length;
+  }
+
+  /**
+   * Restores the traffic between two hosts that `cut` or `dropLargeFrames` blocked. Data sent in
+   * the meantime now arrives on connections that are still open.
    */
   heal(a: string, b: string): void {
     this.healOneWay(a, b);

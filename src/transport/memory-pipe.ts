@@ -3,7 +3,9 @@
  *
  * A path behaves like TCP over a network that can break: data arrives complete and in order, after
  * a delay, no faster than the bandwidth. While the path is cut, nothing arrives and there is no
- * error. When it heals, the held-back data arrives in order, as if retransmitted by TCP.
+ * error. When it heals, the held-back data arrives in order, as if retransmitted by TCP. A path
+ * that drops large frames holds back each connection in the same way, from its first large frame
+ * on.
  */
 import { LatticeError } from "../model/error.ts";
 import { randomBelow, type Random } from "../model/random.ts";
@@ -15,6 +17,7 @@ import type { Clock, Timer, Timers } from "../platform/platform.ts";
 export interface LinkModel {
   /** One-way delay in milliseconds. */
   readonly delayMs: (random: Random) => number;
+  /** The bandwidth of each connection on the path. */
   readonly bytesPerMs: number;
 }
 
@@ -32,6 +35,7 @@ export class MemoryPath {
   model: LinkModel;
   readonly #held = new Set<MemoryPipe>();
   #isCut = false;
+  #frameBytesMax = Infinity;
 
   constructor(model: LinkModel) {
     this.model = model;
@@ -46,8 +50,17 @@ export class MemoryPath {
     this.#isCut = true;
   }
 
+  dropFramesAbove(bytes: number): void {
+    this.#frameBytesMax = bytes;
+  }
+
+  passes(item: PipeItem): boolean {
+    return !this.#isCut && bytesOf(item) <= this.#frameBytesMax;
+  }
+
   heal(): void {
     this.#isCut = false;
+    this.#frameBytesMax = Infinity;
     const held = [...this.#held];
     this.#held.clear();
     for (const pipe of held) pipe.release();
@@ -91,6 +104,7 @@ export class MemoryPipe {
   #undeliveredBytes = 0;
   #lineFreeAt = 0;
   #arrivesAt = 0;
+  #isSilent = false;
   /** The number of frames delivered so far, used to detect a stuck peer. */
   deliveredCount = 0;
 
@@ -105,12 +119,19 @@ export class MemoryPipe {
   push(item: PipeItem): void {
     this.#undeliveredBytes += bytesOf(item);
     const { path } = this.#options;
-    if (path.isCut) {
+    if (this.#isSilent) return;
+    if (this.#held.length > 0 || !path.passes(item)) {
       this.#held.push(item);
       path.hold(this);
     } else {
       this.#depart(item);
     }
+  }
+
+  /** Loses for good all data that is not yet in flight. The sender's buffer fills up with it. */
+  silence(): void {
+    this.#isSilent = true;
+    this.#held = [];
   }
 
   /** Sends the items that were queued while the simulated network path was blocked. */

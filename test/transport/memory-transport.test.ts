@@ -122,6 +122,42 @@ function got(recorder: Recorder): number[] {
 }
 
 describe("a network in memory", () => {
+  test("stops a connection at its first large frame, in one direction, until the heal", async () => {
+    const world = new World();
+    const { a, b, from } = await pair(world);
+    const first = b.connection;
+    world.network.dropLargeFrames("a", "b");
+    send(a, 1);
+    a.connection.send(new Uint8Array(1401).fill(2));
+    send(a, 3);
+    first.send(new Uint8Array(1401).fill(9));
+    const other = dial(from, "ws://b:7400");
+    await world.time.settled(other.opened());
+    other.connection.send(new Uint8Array(1400).fill(4));
+    await world.time.sleep(1000);
+    assert.deepEqual([got(a), got(b)], [[9], [1, 4]]);
+    world.network.heal("a", "b");
+    await world.time.sleep(10);
+    assert.deepEqual(got(b), [1, 4, 2, 3]);
+  });
+
+  test("silences one connection for good, while others work", async () => {
+    const world = new World();
+    const { a, b, from } = await pair(world);
+    const first = b.connection;
+    const other = dial(from, "ws://b:7400");
+    await world.time.settled(other.opened());
+    assert.equal(world.network.silence("a", "b", 0), 1);
+    world.network.healAll();
+    send(a, 1);
+    first.send(Uint8Array.of(2));
+    send(other, 3);
+    await world.time.sleep(20_000);
+    assert.deepEqual([got(a), got(b), a.connection.state], [[], [3], "open"]);
+    await world.time.sleep(10_000);
+    assert.deepEqual([a.connection.state, other.connection.state], ["closed", "open"]);
+  });
+
   test("holds what is sent while it is cut, and delivers it in order after the heal", async () => {
     const world = new World();
     const { a, b } = await pair(world);
