@@ -39,7 +39,6 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
   let program = await loader.load();
   const { functions, auth } = program;
   const port = String(options["port"]);
-  const source = [port];
   const log = { level: options["log"] as LogLevel };
   const node = await startNode({
     functions,
@@ -49,14 +48,12 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
     join: (options["join"] ?? []) as readonly string[],
     dataDir: options["dataDir"] as string | undefined,
     exposeErrors: true,
-    logger: devLogger(log, source, warn),
+    logger: devLogger(log, [port], warn),
     watchdog: "always-exit",
     onSplitRisk: (risk) => void tell({ type: "split-risk", risk }),
     onStall: (stall) => void tell({ type: "stall", stall }),
   });
   tuneCollector();
-  // With port 0, the actual port is known only now.
-  source[0] = new URL(node.address).port;
   const reload = async (): Promise<Reloaded> => {
     try {
       const next = await loader.load();

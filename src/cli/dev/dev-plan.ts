@@ -1,7 +1,8 @@
 /** Validates the options of `latticework dev` and derives the start settings of its nodes. */
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { createServer, type AddressInfo } from "node:net";
+import { createServer } from "node:net";
 import path from "node:path";
 import { addressesOf } from "../addresses.ts";
 import { UsageError } from "../usage-error.ts";
@@ -9,6 +10,11 @@ import type { Invocation } from "../verb.ts";
 
 const nodesMax = 16;
 const portMax = 65_535;
+/**
+ * The range from which `--port 0` picks. It lies below the ports that operating systems give to
+ * outgoing connections, any of which could otherwise take a node's port while that node starts.
+ */
+const [pickedPortMin, pickedPortMax] = [12_000, 32_000];
 
 export interface DevPlan {
   readonly file: string;
@@ -36,9 +42,9 @@ export async function planOf({ words: [file = ""], options }: Invocation): Promi
     );
   }
   // Nodes that resume start together, so they must know each other's ports beforehand.
-  const picked = port === 0 && storedCount > 0 ? await freePorts(count) : [];
+  const picked = port === 0 ? await freePorts(count) : [];
   const nodes = Array.from({ length: count }, (_, index) => ({
-    port: port === 0 ? (picked[index] ?? 0) : port + index,
+    port: picked[index] ?? port + index,
     words: [
       ...["dev-node", file, "--cluster", String(options["cluster"])],
       ...["--log", String(options["log"])],
@@ -56,9 +62,22 @@ function wholeNumberOf(name: string, text: unknown, min: number, max: number): n
 }
 
 async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return ports;
+  const ports = new Set<number>();
+  while (ports.size < count) {
+    const port = randomInt(pickedPortMin, pickedPortMax);
+    if (await isFree(port)) ports.add(port);
+  }
+  return [...ports];
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = createServer().listen(port, "127.0.0.1");
+  try {
+    await once(server, "listening");
+  } catch (error) {
+    // Any other error would recur on every port, and the node explains it when it starts.
+    return (error as NodeJS.ErrnoException).code !== "EADDRINUSE";
+  }
+  await once(server.close(), "close");
+  return true;
 }

@@ -35,8 +35,7 @@ export interface SupervisorEvents {
 
 interface Slot extends NodeSlot<NodeProcess, Ready> {
   readonly words: readonly string[];
-  /** The node's port, or 0 until its first process has picked one. */
-  port: number;
+  readonly port: number;
   fate: Fate;
   /** Whether the node's last process was killed because it could not reload. */
   wasReplaced: boolean;
@@ -183,7 +182,6 @@ export class Supervisor implements WatchedNodes {
 
   #becameReady(slot: Slot, ready: Ready, isStale: boolean): void {
     slot.ready = ready;
-    slot.port = Number(new URL(ready.address).port);
     if (this.#phase === "running") this.#events.restarted(ready.address, slot.process!, isStale);
     else if (this.#phase === "starting" && this.#slots.every((each) => each.ready !== undefined)) {
       this.#phase = "running";
