@@ -50,6 +50,7 @@ import { welcomeFor, type LocalIdentity } from "../runtime/links/handshake.ts";
 import type { LinkEvents } from "../runtime/links/link-events.ts";
 import { Links } from "../runtime/links/links.ts";
 import { SilenceWatch } from "../runtime/links/silence-watch.ts";
+import { StallWatch } from "../runtime/links/stall-watch.ts";
 import { MemoryWatch } from "../runtime/partitions/memory-watch.ts";
 import { Announcer } from "../runtime/diagnostics/announcer.ts";
 import { ClockWatch } from "../runtime/diagnostics/clock-watch.ts";
@@ -103,6 +104,7 @@ export class NodeParts {
   readonly upgrade: UpgradeTime;
   readonly fence: GenerationFence;
   readonly silence: SilenceWatch;
+  readonly stalls: StallWatch;
   readonly cluster: ClusterDriver;
   readonly routes: Routes;
   readonly primaries: Primaries;
@@ -195,6 +197,7 @@ export class NodeParts {
       (node) => this.links.link(node)?.dataHeardAt,
     );
     this.silence = this.#watchSilence();
+    this.stalls = new StallWatch(foundation.platform, this.links);
     const known = foundation.disk?.owner?.members ?? [];
     this.cluster = new ClusterDriver({
       platform,

@@ -33,6 +33,7 @@ export interface MemoryEndOptions {
 
 export class MemoryConnection implements Connection {
   readonly remoteAddress: string;
+  isPatient = false;
   readonly #options: MemoryEndOptions;
   #handlers: ConnectionHandlers | undefined;
   #out: MemoryPipe | undefined;
@@ -60,6 +61,10 @@ export class MemoryConnection implements Connection {
 
   get bufferedBytes(): number {
     return this.#out?.bufferedBytes ?? 0;
+  }
+
+  get receivedBytes(): number {
+    return this.#peer === undefined ? 0 : (this.#peer.#out?.arrivedBytes ?? 0);
   }
 
   /** @internal Joins this end of the connection to its peer, through the outgoing pipe. */
@@ -221,17 +226,18 @@ export class MemoryConnection implements Connection {
         this.#watchSilence(silentMsDefault - silentMs);
         return;
       }
-      this.#out?.push({ type: "ping" });
-      this.#awaitPong();
+      this.#ping();
     });
   }
 
-  /** Drops the connection unless the peer answers a ping in time. */
-  #awaitPong(): void {
+  /** Drops the connection unless the peer answers in time, or a frame is still arriving. */
+  #ping(): void {
     const { clock, timers } = this.#options;
-    const pingedAt = clock.now();
+    this.#out?.push({ type: "ping" });
+    const [pingedAt, pingedBytes] = [clock.now(), this.receivedBytes];
     this.#aliveTimer = timers.after(pongTimeoutMsDefault, () => {
       if (this.#heardAt > pingedAt) this.#watchSilence(silentMsDefault);
+      else if (this.receivedBytes > pingedBytes) this.#ping();
       else this.#drop("dropped: the peer is silent and does not answer a ping");
     });
   }
@@ -241,7 +247,7 @@ export class MemoryConnection implements Connection {
     const deliveredCount = out?.deliveredCount;
     this.#stuckTimer = this.#options.timers.after(stuckMsDefault, () => {
       this.#stuckTimer = undefined;
-      if (out === undefined || out.bufferedBytes === 0) return;
+      if (out === undefined || out.bufferedBytes === 0 || this.isPatient) return;
       if (out.deliveredCount === deliveredCount) this.#drop("dropped: stuck");
       else this.#watchProgress();
     });

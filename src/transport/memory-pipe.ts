@@ -95,6 +95,8 @@ export interface PipeOptions {
 interface Flight {
   readonly item: PipeItem;
   readonly timer: Timer;
+  readonly arrivesAt: number;
+  readonly bytesPerMs: number;
 }
 
 export class MemoryPipe {
@@ -102,6 +104,7 @@ export class MemoryPipe {
   #flying: Flight[] = [];
   #held: PipeItem[] = [];
   #undeliveredBytes = 0;
+  #deliveredBytes = 0;
   #lineFreeAt = 0;
   #arrivesAt = 0;
   #isSilent = false;
@@ -114,6 +117,14 @@ export class MemoryPipe {
 
   get bufferedBytes(): number {
     return Math.max(0, this.#undeliveredBytes - systemBufferBytes);
+  }
+
+  /** The bytes that have arrived so far, including the first part of a frame that is under way. */
+  get arrivedBytes(): number {
+    const next = this.#flying[0];
+    if (next === undefined) return this.#deliveredBytes;
+    const missing = Math.max(0, next.arrivesAt - this.#options.clock.now()) * next.bytesPerMs;
+    return this.#deliveredBytes + Math.max(0, Math.floor(bytesOf(next.item) - missing));
   }
 
   push(item: PipeItem): void {
@@ -173,7 +184,7 @@ export class MemoryPipe {
     this.#lineFreeAt = Math.max(now, this.#lineFreeAt) + bytesOf(item) / bytesPerMs;
     this.#arrivesAt = Math.max(this.#arrivesAt, this.#lineFreeAt + delayMs(random));
     const timer = timers().after(this.#arrivesAt - now, this.#arrive);
-    this.#flying.push({ item, timer });
+    this.#flying.push({ item, timer, arrivesAt: this.#arrivesAt, bytesPerMs });
   }
 
   /**
@@ -187,6 +198,7 @@ export class MemoryPipe {
     this.#undeliveredBytes -= bytesOf(item);
     if (item.type === "frame") {
       this.deliveredCount += 1;
+      this.#deliveredBytes += item.frame.length;
       checkUnchanged(item.frame, item.sent);
     }
     this.#options.deliver(item);

@@ -89,6 +89,10 @@ export interface Connection {
   /** Bytes accepted by `send` but not yet passed to the operating system. */
   readonly bufferedBytes: number;
   /**
+   * A count that grows while bytes arrive, even in the middle of a frame. Browsers cannot tell.
+   */
+  readonly receivedBytes?: number;
+  /**
    * Whether the peer has proved that it knows the cluster's secret, which shows that it is a node
    * or acts for one.
    */
@@ -98,6 +102,11 @@ export interface Connection {
    * counts as a node only if it proves the cluster's secret.
    */
   readonly isRelayed?: boolean;
+  /**
+   * Whether the peer may take as long as it needs to read. Otherwise it is dropped when it has read
+   * no whole frame for ten seconds.
+   */
+  isPatient?: boolean;
   /**
    * Sends a frame, or drops it if the connection is not open. The bytes are not copied, so the
    * caller must not modify them afterwards.

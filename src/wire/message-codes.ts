@@ -35,4 +35,5 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   format: 51,
   generation: 52,
   behind: 53,
+  padding: 54,
 };

@@ -29,6 +29,7 @@ export type Message =
   | FunctionsMessage
   | MemoryMessage
   | BehindMessage
+  | PaddingMessage
   | WatchMessage
   | UnwatchMessage
   | SnapshotMessage
@@ -434,6 +435,12 @@ export interface MemoryMessage {
 interface BehindMessage {
   readonly type: "behind";
   readonly isBehind: boolean;
+}
+
+/** Bytes without meaning, which test whether large packets get through. The answer is an echo. */
+interface PaddingMessage {
+  readonly type: "padding";
+  readonly bytes: Uint8Array;
 }
 
 /** Describes a function to callers that know its name but do not have its definition. */

@@ -190,6 +190,21 @@ describe("half-open WebSockets", () => {
     await accepted.closed();
   });
 
+  test("a peer stays while one frame of it arrives slowly, and its bytes are counted", async () => {
+    const { proxy, dialled, accepted } = await pairByProxy({ silentMs: 100, pongTimeoutMs: 200 });
+    proxy.throttle(2_000);
+    const frame = new Uint8Array(2_000_000);
+    dialled.connection.send(frame);
+    accepted.connection.send(frame);
+    for (const end of [dialled, accepted]) {
+      await end.until(() => end.frames.length + end.endCount > 0);
+      assert.equal(end.endCount, 0);
+      assert.ok(end.connection.receivedBytes! > frame.length);
+    }
+    dialled.connection.terminate();
+    await accepted.closed();
+  });
+
   test("a peer that does not read is dropped when it is stuck", async () => {
     const { proxy, dialled, accepted } = await pairByProxy({
       stuckMs: 100,

@@ -261,6 +261,7 @@ function flagsOf({ flags, seen }: Omit<MessageOf<"reply">, "type">): number {
 const fields: Fields = {
   disk: plain({ state: fc.constantFrom("none", "works", "fails"), lives: listOf(count) }),
   behind: plain({ isBehind: fc.boolean() }),
+  padding: plain({ bytes: fc.uint8Array() }),
   generation: plain({ genesis: name, restoredAt: count, heldAt: count }),
   format: plain({
     stage: fc.constantFrom(...formatStages),

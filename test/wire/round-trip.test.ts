@@ -274,5 +274,6 @@ test("every message keeps its number", () => {
     format: 51,
     generation: 52,
     behind: 53,
+    padding: 54,
   });
 });

@@ -43,6 +43,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
     secondPassed: () => {
       parts.clockWatch.look();
       parts.memory.look();
+      parts.stalls.look();
       parts.detours.look();
       parts.upgrade.look();
       parts.clients.tellTime();

@@ -83,10 +83,10 @@ export function linkEvents(parts: NodeParts): LinkEvents {
   };
 }
 
-/** Returns the handlers for refused handshakes between nodes. */
+/** Returns the handlers for failed handshakes between nodes. */
 function refusalEvents(
   parts: NodeParts,
-): Pick<LinkEvents, "refused" | "notRefused" | "unproven" | "strangerRefused"> {
+): Pick<LinkEvents, "refused" | "notRefused" | "unproven" | "strangerRefused" | "pathFailed"> {
   const { logger, clock } = parts.foundation.platform;
   const refusals = new RefusalLog(clock, logger);
   return {
@@ -113,6 +113,12 @@ function refusalEvents(
         address,
         new LatticeError("unauthenticated", `${address}: ${message}`),
       );
+    },
+    pathFailed: (peer) => {
+      const problem = `small messages reach ${peer}, but a large one has not got through, so there is no link`;
+      const advice =
+        "if this repeats, check the MTU of both machines and of the network between them";
+      refusals.warn(`${problem}: ${advice}`, peer, { peer });
     },
     strangerRefused: (remoteAddress, message) => {
       const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(":"));

@@ -61,7 +61,7 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       parts.catalogueChanged();
       return;
     case "echo":
-      if (!message.reply) parts.links.send(peer.id, "data", { type: "echo", reply: true });
+      // The link has answered it.
       return;
     default:
       parts.foundation.platform.logger.warn("a node sent what only clients exchange", {

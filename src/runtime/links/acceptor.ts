@@ -4,7 +4,7 @@
  * so that unauthenticated connections cost little.
  *
  *   connection ─▶ hello ─▶ agree? ─▶ a client ─────────────────────▶ sessions
- *                                 └▶ a node ─▶ its id free? ─▶ welcome ─▶ links
+ *                                 └▶ a node ─▶ its id free? ─▶ welcome ─▶ path test ─▶ links
  *                                              └▶ wait: is its earlier process still running?
  */
 import type { HelloJudgement } from "../../membership/id-holders.ts";
@@ -28,6 +28,7 @@ import {
 } from "./handshake.ts";
 import type { DuplicateNode } from "./link-events.ts";
 import type { Misfit } from "./misfits.ts";
+import { PathTest } from "./path-test.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
 export interface AcceptorOptions {
@@ -67,6 +68,8 @@ export interface AcceptorOptions {
   handlersFor(peer: NodeIdentity, kind: LinkChannel, channel: MessageChannel): MessageHandlers;
   /** Called when a node's channel has completed the handshake. */
   admitted(peer: NodeIdentity, kind: LinkChannel, channel: MessageChannel): void;
+  /** Called when a node has been welcomed, but the path to it has failed its test. */
+  pathFailed(node: NodeId): void;
   /** Called when a peer claims to be a node but cannot prove the cluster's secret. */
   unproven(remoteAddress: string, message: string): void;
   /** Called when a process was refused because it uses the id of a running node. */
@@ -198,8 +201,43 @@ export class Acceptor {
       channel.close(closeCodes.handshake, "bulk channels are not in this protocol version");
       return undefined;
     }
-    this.#admit(channel, message, { peer, kind: message.channel }, leave);
-    return this.#options.handlersFor(peer, message.channel, channel);
+    return this.#greetNode(channel, message, { peer, kind: message.channel }, leave);
+  }
+
+  /** Completes a node's handshake, and returns the handlers for the channel's further messages. */
+  #greetNode(
+    channel: MessageChannel,
+    hello: HelloMessage,
+    { peer, kind }: { readonly peer: NodeIdentity; readonly kind: LinkChannel },
+    leave: () => void,
+  ): MessageHandlers {
+    const options = this.#options;
+    const linked = options.handlersFor(peer, kind, channel);
+    let test: PathTest | undefined;
+    this.#admit(channel, hello, peer, () => {
+      leave();
+      channel.become({ incoming: kind, outgoing: kind });
+      test = PathTest.start(channel, kind, {
+        timers: this.#timers,
+        passed: () => {
+          test = undefined;
+          if (this.#closed) channel.terminate();
+          else options.admitted(peer, kind, channel);
+        },
+        failed: () => options.pathFailed(peer.id),
+      });
+    });
+    return {
+      ...linked,
+      message: (message) => {
+        if (test === undefined) linked.message(message);
+        else test.receive(message);
+      },
+      closed: (code, reason) => {
+        test?.cancel();
+        linked.closed(code, reason);
+      },
+    };
   }
 
   /**
@@ -209,8 +247,8 @@ export class Acceptor {
   #admit(
     channel: MessageChannel,
     hello: HelloMessage,
-    { peer, kind }: { readonly peer: NodeIdentity; readonly kind: LinkChannel },
-    leave: () => void,
+    peer: NodeIdentity,
+    welcomed: () => void,
   ): void {
     const options = this.#options;
     const waiting: Waiting = {
@@ -230,10 +268,8 @@ export class Acceptor {
               this.#refuse(channel, refused);
               return;
             }
-            leave();
             channel.send(welcome);
-            channel.become({ incoming: kind, outgoing: kind });
-            options.admitted(peer, kind, channel);
+            welcomed();
             return;
           }
           case "refuse":

@@ -3,13 +3,15 @@
  * running; failed ones are retried with full-jitter exponential back-off (Brooker 2015).
  */
 import { fullJitterMs, type BackOff } from "../../model/back-off.ts";
+import type { NodeId } from "../../model/ids.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import { MessageChannel, type MessageHandlers } from "../../transport/message-channel.ts";
 import type { CloseReason, Transport } from "../../transport/transport.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { nodeFrameLimits } from "../../wire/codecs/node-codecs.ts";
-import type { Message, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
+import type { Message, NodeIdentity, RefusedMessage, WelcomeMessage } from "../../wire/messages.ts";
 import { helloFor, type LocalIdentity } from "./handshake.ts";
+import { PathTest } from "./path-test.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
 const dialBackOff: BackOff = { baseMs: 100, maxMs: 10_000 };
@@ -41,6 +43,8 @@ export interface DiallerOptions {
   readonly platform: Platform;
   readonly transport: Transport;
   local(): LocalIdentity;
+  /** Called when a node has welcomed this one, but the path to it has failed its test. */
+  pathFailed(node: NodeId): void;
   done(
     attempt: { readonly address: string; readonly kind: LinkChannel },
     outcome: DialOutcome,
@@ -135,6 +139,7 @@ class DialAttempt {
   readonly #report: AttemptReport;
   #channel!: MessageChannel;
   #deadline: Timer | undefined;
+  #test: PathTest | undefined;
   #next: MessageHandlers | undefined;
   #ended = false;
 
@@ -156,8 +161,9 @@ class DialAttempt {
           this.#channel.send(helloFor(this.#options.local(), this.#kind));
         },
         message: (message) => {
-          if (this.#next === undefined) this.#answered(message);
-          else this.#next.message(message);
+          if (this.#ended) this.#next?.message(message);
+          else if (this.#test === undefined) this.#answered(message);
+          else this.#test.receive(message);
         },
         closed: (code, reason) => {
           this.#closed(code, reason);
@@ -174,16 +180,7 @@ class DialAttempt {
 
   #answered(message: Message): void {
     if (message.type === "welcome") {
-      this.#end({
-        type: "welcomed",
-        kind: this.#kind,
-        peer: message.node,
-        features: message.features,
-        channel: this.#channel,
-        adopt: (handlers) => {
-          this.#next = handlers;
-        },
-      });
+      this.#welcomed(message);
     } else if (message.type === "refused") {
       this.#end({ type: "refused-hello", refused: message });
       this.#channel.close(closeCodes.normal, "refused");
@@ -193,11 +190,29 @@ class DialAttempt {
     }
   }
 
+  #welcomed({ node: peer, features }: WelcomeMessage): void {
+    const [channel, kind] = [this.#channel, this.#kind];
+    this.#deadline?.cancel();
+    channel.become({ incoming: kind, outgoing: kind });
+    const adopt = (handlers: MessageHandlers): void => {
+      this.#next = handlers;
+    };
+    this.#test = PathTest.start(channel, kind, {
+      timers: this.#options.platform.timers,
+      passed: () => this.#end({ type: "welcomed", kind, peer, features, channel, adopt }),
+      failed: () => {
+        this.#options.pathFailed(peer.id);
+        this.#end({ type: "unreachable", message: "a large message has not got through" });
+      },
+    });
+  }
+
   #closed(code: number, reason: CloseReason): void {
     if (this.#ended) {
       this.#next?.closed(code, reason);
       return;
     }
+    this.#test?.cancel();
     const { type, message } = reason;
     if (type === "refused") this.#end({ type: "nobody" });
     else if (code === closeCodes.unauthenticated) this.#end({ type: "unproven", message });

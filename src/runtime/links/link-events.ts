@@ -22,6 +22,8 @@ export interface LinkEvents {
   linkDown(peer: NodeIdentity): void;
   evidence(node: NodeId, boot: BootId, evidence: LinkEvidence): void;
   message(peer: NodeIdentity, message: Message): void;
+  /** Called when `node` has answered a handshake, but a large message has not got through. */
+  pathFailed(node: NodeId): void;
   /** Called when the data channel to `node` has room for messages again. */
   drained(node: NodeId): void;
   /**

@@ -7,7 +7,8 @@
  * breaks without a goodbye, both dial again at once: the answer (refused, another boot, nobody) is
  * the best evidence about what happened to the peer.
  *
- *   dial ─▶ hello ─▶ welcome ─▶ control channel ─▶ same again ─▶ data channel ─▶ up
+ *   dial ─▶ hello ─▶ welcome ─▶ path test ─▶ control channel
+ *   dial ─▶ hello ─▶ welcome ─▶ data channel ─▶ up
  */
 import type { LinkEvidence } from "../../membership/detection/hard-evidence.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -87,6 +88,7 @@ export class Links {
       platform: options.platform,
       transport: options.transport,
       local: () => options.local(),
+      pathFailed: (node) => options.events.pathFailed(node),
       done: (attempt, outcome) => {
         this.#dialled(attempt.address, attempt.kind, outcome);
       },
@@ -100,6 +102,7 @@ export class Links {
       unproven: (remoteAddress, message) => {
         options.events.strangerRefused(remoteAddress, message);
       },
+      pathFailed: (node) => options.events.pathFailed(node),
       misfit: (refused) => this.misfits.note(refused),
       duplicateNode: (refused) => {
         options.events.duplicateNode(refused);
@@ -239,6 +242,8 @@ export class Links {
     const link = this.#links.get(peer.id);
     if (link?.reads(kind, channel) !== true) return;
     if (kind === "data") link.dataHeardAt = this.#options.platform.clock.now();
+    else link.hasHeardControl = true;
+    if (message.type === "echo" && !message.reply) link.echo(kind);
     if (message.type !== "goodbye") this.#options.events.message(peer, message);
     else if (message.reason === "leaving") link.goodbye = true;
   }
@@ -397,7 +402,6 @@ export class Links {
       if (this.#isSought(address)) this.#dialler.dialLater(address);
       return;
     }
-    channel.become({ incoming: kind, outgoing: kind });
     outcome.adopt(this.#handlersFor(peer, kind, channel));
     this.#attach(peer, kind, channel, true);
   }

@@ -30,6 +30,10 @@ export class PeerLink {
    * suspected.
    */
   doubtedAt: number | undefined;
+  /** Whether anything was sent on the data channel since `StallWatch` last looked. */
+  hasSentData = false;
+  /** Whether anything arrived on the control channel since `StallWatch` last looked. */
+  hasHeardControl = false;
   /** The peer has announced that it will leave. */
   goodbye = false;
   /** Whether the link has been reported as up (`linkUp`), and not yet as down. */
@@ -64,6 +68,8 @@ export class PeerLink {
   }
 
   set(kind: LinkChannel, channel: MessageChannel, dialledByUs: boolean): void {
+    // Only the receiver can tell a slow channel from a stalled one, and its `StallWatch` does.
+    channel.bePatient();
     this.#slots.set(kind, { channel, dialledByUs });
   }
 
@@ -93,7 +99,24 @@ export class PeerLink {
    * @throws LatticeError `too_large`, `invalid_argument` for a message that cannot be encoded
    */
   send(kind: LinkChannel, message: Message): void {
+    if (kind === "data") this.hasSentData = true;
     this.#slots.get(kind)?.channel.send(message);
+  }
+
+  /**
+   * Asks the peer to send something on the data channel. The request takes both channels: on the
+   * control channel it overtakes any backlog, and on the data channel it shows the peer that this
+   * direction works.
+   */
+  askForEcho(): void {
+    this.send("control", { type: "echo", reply: false });
+    this.send("data", { type: "echo", reply: false });
+  }
+
+  /** Answers an echo request on the data channel, and on the channel that brought the request. */
+  echo(askedOn: LinkChannel): void {
+    if (askedOn === "control") this.send("control", { type: "echo", reply: true });
+    if (this.isUp) this.send("data", { type: "echo", reply: true });
   }
 
   /** Closes all of the link's channels gracefully. */

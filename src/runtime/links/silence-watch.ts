@@ -2,8 +2,8 @@
  * Detects links that have gone silent without breaking. Otherwise calls would wait on them until
  * the keep-alive notices, after half a minute, and a restarted node would not be admitted.
  *
- * A member that is suspected, or that answered a probe only indirectly, is sent an echo request
- * over its data channel. If nothing arrives on it for two seconds, the link is closed: redialling
+ * A member that is suspected, or that answered a probe only indirectly, is asked for an echo. If
+ * nothing arrives on its data channel for two seconds, the link is closed: redialling
  * then shows what happened to the peer, and calls go through a third node. A member that is
  * considered dead but answers is left alone, because it has been asked to refute its death (rule 6
  * of `replication/README.md`).
@@ -33,7 +33,7 @@ const silentIntervalsMax = 10;
 export interface SilenceWatchOptions {
   readonly clock: Clock;
   readonly timers: Pick<Timers, "after">;
-  readonly links: Pick<Links, "link" | "upLinks" | "send">;
+  readonly links: Pick<Links, "link" | "upLinks">;
   readonly members: () => Iterable<Member>;
   /** Whether this node treats a peer's process as failed, although the link to it is still open. */
   isLost(process: ProcessId): boolean;
@@ -145,6 +145,6 @@ export class SilenceWatch {
   }
 
   #ask(node: NodeId): void {
-    this.#options.links.send(node, "data", { type: "echo", reply: false });
+    this.#options.links.link(node)?.askForEcho();
   }
 }

@@ -52,7 +52,10 @@ export class WebSocketConnection implements Connection {
   readonly remoteAddress: string;
   isProven = false;
   isRelayed = false;
+  isPatient = false;
   headers: HttpHeaders | undefined = undefined;
+  /** The TCP or TLS socket below the WebSocket, once the upgrade is done. */
+  stream: { readonly bytesRead: number } | undefined = undefined;
   readonly #socket: WebSocket;
   readonly #limits: ConnectionLimits;
   readonly #ended: (connection: WebSocketConnection) => void;
@@ -74,6 +77,8 @@ export class WebSocketConnection implements Connection {
   #hasProgressed = true;
   #stuckRounds = 0;
   #hasHeard = true;
+  /** The value of `receivedBytes` at the latest ping. */
+  #pingedBytes = 0;
   #silentRounds = 0;
 
   constructor(
@@ -102,6 +107,10 @@ export class WebSocketConnection implements Connection {
 
   get bufferedBytes(): number {
     return this.#socket.bufferedAmount + this.#queuedBytes;
+  }
+
+  get receivedBytes(): number {
+    return this.stream?.bytesRead ?? 0;
   }
 
   /**
@@ -190,9 +199,10 @@ export class WebSocketConnection implements Connection {
     this.#stuckRounds += 1;
     const { maxBufferedBytes, stuckRounds } = this.#limits;
     const all = this.bufferedBytes;
+    const isOverdue = this.#stuckRounds >= stuckRounds + waiting / bytesPerRound;
     if (all > maxBufferedBytes && this.#stuckRounds >= crowdedRounds) {
       this.abandon(ending("lost", `dropped: ${all} bytes are waiting and the peer does not read`));
-    } else if (this.#stuckRounds >= stuckRounds + waiting / bytesPerRound) {
+    } else if (isOverdue && !this.isPatient) {
       this.abandon(ending("lost", `dropped: stuck with ${all} bytes waiting`));
     }
   }
@@ -206,8 +216,15 @@ export class WebSocketConnection implements Connection {
     }
     this.#silentRounds += 1;
     if (this.#silentRounds >= silentRounds + pongRounds) {
-      this.abandon(ending("lost", "dropped: the peer is silent and does not answer a ping"));
-    } else if (this.#silentRounds === silentRounds && this.#state === "open") {
+      if (this.receivedBytes === this.#pingedBytes || this.#state !== "open") {
+        this.abandon(ending("lost", "dropped: the peer is silent and does not answer a ping"));
+        return;
+      }
+      // The pong waits behind a frame that is still arriving. Further pings keep the peer patient.
+      this.#silentRounds = silentRounds;
+    }
+    if (this.#silentRounds === silentRounds && this.#state === "open") {
+      this.#pingedBytes = this.receivedBytes;
       this.#socket.ping();
     }
   }

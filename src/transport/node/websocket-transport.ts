@@ -159,14 +159,11 @@ export class WebSocketTransport implements Transport {
     socket.once("open", () => {
       timer.cancel();
     });
-    if (proof === undefined) {
-      connection.attach(handlers);
-    } else {
-      connection.attach(proof.guard(connection, handlers));
-      socket.once("upgrade", (response) => {
-        proof.answered(response);
-      });
-    }
+    socket.once("upgrade", (response) => {
+      connection.stream = response.socket;
+      proof?.answered(response);
+    });
+    connection.attach(proof?.guard(connection, handlers) ?? handlers);
     this.#connections.add(connection);
     return connection;
   }
@@ -247,6 +244,7 @@ export class WebSocketTransport implements Transport {
     const { limits, remove } = this.#connections;
     const connection = new WebSocketConnection(socket, peerOf(request), limits, remove);
     connection.headers = request.headers;
+    connection.stream = request.socket;
     this.#connections.add(connection);
     return connection;
   }

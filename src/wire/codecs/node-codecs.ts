@@ -9,7 +9,7 @@ import {
   writeFailure,
   writeReply,
 } from "./call-codec.ts";
-import { bool, list, name, oneOf, varint } from "./field.ts";
+import { bool, list, name, oneOf, varint, view } from "./field.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
 import { sharedLayouts, tableOf, type Layouts } from "./message-codecs.ts";
@@ -34,6 +34,7 @@ export const nodeCodecs = tableOf({
   },
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },
+  padding: { bytes: view },
   replication: { write: writeReplication, read: readReplication },
   functions: functionsFields,
 } satisfies Layouts);

@@ -33,7 +33,11 @@ export async function dialRaw(
     timers: platform.timers,
     limits: isNode ? nodeFrameLimits : clientFrameLimits,
     handlers: {
-      message: (message) => received.push(message),
+      message: (message) => {
+        // Only the test of the path is answered without being asked for.
+        if (message.type === "padding") channel.send({ type: "echo", reply: true });
+        else received.push(message);
+      },
       closed: (code, reason) => {
         peer.closed = { code, reason };
       },

@@ -40,6 +40,7 @@ function makeDialler(ends: readonly CloseReason["type"][]) {
     platform: time.node("a"),
     transport,
     local: () => ({ cluster: "", node, features: [] }),
+    pathFailed: () => assert.fail("nobody welcomes"),
     done: (_attempt, { type }) => {
       outcomes.push({ type, at: time.now });
       dialler.dialLater(address, type === "hung-up");

@@ -1,0 +1,74 @@
+/**
+ * The last step of a control channel's handshake: both ends prove that their large packets arrive.
+ * With a wrong MTU, small packets pass and large ones vanish, so a node would answer all probes and
+ * still get no work done. Such a path never becomes a link, and the cluster treats it like a cut
+ * cable. Routers pad their hellos for the same reason (ISO 10589, IS-IS).
+ *
+ * Each end sends padding, and answers the other's padding with an echo. That echo travels behind its
+ * sender's own padding, so it proves both directions.
+ */
+import type { Timer, Timers } from "../../platform/platform.ts";
+import type { MessageChannel } from "../../transport/message-channel.ts";
+import type { Message } from "../../wire/messages.ts";
+import type { LinkChannel } from "./peer-link.ts";
+
+/** The first protocol version with this test. */
+const testedSince = 15;
+/** More than a jumbo frame holds, and less than TCP sends without waiting for an acknowledgment. */
+const padding = new Uint8Array(10 * 1024);
+/**
+ * The time limit of the test. It is shorter than that of a dial, so that the accepting end reports
+ * the failure even if its welcome was lost together with its padding.
+ */
+const testTimeoutMs = 4_000;
+
+export interface PathTestOptions {
+  readonly timers: Pick<Timers, "after">;
+  passed(): void;
+  /** Called when the time is up. The channel is then dropped. */
+  failed(): void;
+}
+
+export class PathTest {
+  readonly #channel: MessageChannel;
+  readonly #options: PathTestOptions;
+  readonly #deadline: Timer;
+
+  /** Starts the test on a channel that has just been welcomed, if that channel needs one. */
+  static start(
+    channel: MessageChannel,
+    kind: LinkChannel,
+    options: PathTestOptions,
+  ): PathTest | undefined {
+    if (kind === "control" && channel.protocol >= testedSince)
+      return new PathTest(channel, options);
+    options.passed();
+    return undefined;
+  }
+
+  private constructor(channel: MessageChannel, options: PathTestOptions) {
+    this.#channel = channel;
+    this.#options = options;
+    // The welcome leaves in a frame of its own, so that it is not lost with the padding.
+    channel.flush();
+    channel.send({ type: "padding", bytes: padding });
+    this.#deadline = options.timers.after(testTimeoutMs, () => {
+      options.failed();
+      channel.terminate();
+    });
+  }
+
+  /** Takes the channel's messages until the test has passed. */
+  receive(message: Message): void {
+    if (message.type === "padding") this.#channel.send({ type: "echo", reply: true });
+    else if (message.type === "echo" && message.reply) {
+      this.cancel();
+      this.#options.passed();
+    }
+  }
+
+  /** Ends the test without a result, because the channel has closed. */
+  cancel(): void {
+    this.#deadline.cancel();
+  }
+}
