@@ -482,7 +482,10 @@ export class NodeParts {
       refuseOrigin: (peer, features) => this.#refuseOrigin(peer, features),
       admit: (greeting) => {
         const { node, features } = greeting;
-        const refused = this.#refuseOrigin(node, features) ?? this.format.admit(greeting);
+        const refused =
+          this.stalls.refusalFor(node) ??
+          this.#refuseOrigin(node, features) ??
+          this.format.admit(greeting);
         if (refused !== undefined) return refused;
         this.fence.admitted(features);
         this.upgrade.admitted(greeting);

@@ -395,9 +395,7 @@ export class Links {
     const isFree = this.#options.judgeHello(peer).type === "accept";
     const greeting = { node: peer, protocol: channel.protocol, features };
     if (!isFree || this.#options.admit(greeting) !== undefined) {
-      const why = isFree
-        ? "another cluster format or generation"
-        : "another process has this node id";
+      const why = isFree ? "the link is not admitted" : "another process has this node id";
       channel.close(closeCodes.normal, why);
       if (this.#isSought(address)) this.#dialler.dialLater(address);
       return;

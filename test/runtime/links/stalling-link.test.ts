@@ -57,6 +57,18 @@ for (const [direction, isSent, isReceived] of [
   });
 }
 
+test("a link that passes the test of its path and keeps stalling is held down", async () => {
+  const { cluster, keys, write, warnings, end } = await formed(5);
+  for (const other of ["a", "b"]) cluster.network.dropLargeFrames("c", other, 20_000);
+  const began = cluster.time.now;
+  await cluster.settled(write(keys[2]!, "x".repeat(30_000)));
+  assert.ok(cluster.time.now - began < 2 * noticedMs, `it took ${cluster.time.now - began} ms`);
+  assert.ok(warnings().some(({ message }) => message.includes("counts as broken for 30 s")));
+  cluster.network.healAll();
+  await cluster.until("c is back", () => cluster.isWhole && cluster.isHome, 120_000);
+  await end();
+});
+
 test("a data connection that has gone silent is replaced, and nothing is taken over", async () => {
   const { cluster, keys, write, end } = await formed(2);
   const terms = termsOf(cluster);
