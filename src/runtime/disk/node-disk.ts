@@ -227,6 +227,11 @@ export class NodeDisk {
     return this.#log.figures;
   }
 
+  /** The age of the oldest write that is not on disk yet, if there is one. */
+  get unsyncedMs(): number | undefined {
+    return this.#log.unsyncedMs;
+  }
+
   /** The port through which copies read their cold keys; `undefined` without `coldKeys`. */
   get cold(): ColdReader | undefined {
     return this.#host.hasColdKeys ? this.#reader : undefined;
