@@ -16,6 +16,7 @@ VOLUME /data
 
 USER node
 EXPOSE 7400
-HEALTHCHECK CMD wget -qO- http://127.0.0.1:7400/healthz/live
+# Without -Y off, the wget of BusyBox would follow http_proxy, whatever no_proxy says.
+HEALTHCHECK CMD wget -Y off -qO- http://127.0.0.1:7400/healthz/live
 # No shell and no npx in between: SIGTERM has to reach the node, which then hands over.
 ENTRYPOINT ["node_modules/.bin/latticework", "start", "functions.ts"]

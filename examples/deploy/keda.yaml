@@ -19,6 +19,8 @@ spec:
     kind: StatefulSet
     name: latticework
   minReplicaCount: 3
+  # Each pod needs a machine of its own. Lower this unless you have, or can autoscale to, 16 machines:
+  # a pod without one stays pending, and holds up every update.
   maxReplicaCount: 16
   advanced:
     horizontalPodAutoscalerConfig:

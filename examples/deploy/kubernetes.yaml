@@ -1,4 +1,4 @@
-# Three nodes in Kubernetes, in the namespace `default`. They need two secrets:
+# Three nodes in Kubernetes, in the namespace `default`. They need three machines, and two secrets:
 #
 #   kubectl create secret generic latticework --from-literal=secret="$(npx latticework secret new)"
 #   kubectl create secret tls latticework-tls --cert=tls.crt --key=tls.key
@@ -48,7 +48,8 @@ spec:
   serviceName: latticework
   # Applying the file without this line can end all pods but one: keda.yaml has the safe way.
   replicas: 3
-  # All start at once, because none is ready alone. Updates still replace one after the other.
+  # All start at once, because none is ready alone. Updates still replace one after the other, but
+  # they begin even if another pod is down. So change the image only while `latticework status` exits with 0.
   podManagementPolicy: Parallel
   # Time to copy its share of the keys, before the next one is replaced. It counts from readiness, which
   # waits up to five minutes for the node's indexes: add what their build takes beyond that.
@@ -65,13 +66,16 @@ spec:
       terminationGracePeriodSeconds: 40
       # Kubernetes would describe services in variables such as LATTICEWORK_PORT, which are options here.
       enableServiceLinks: false
+      # One pod per machine, or the loss of one machine could take two of a key's three copies.
+      # To try this file on a single machine, delete `affinity`.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app: latticework
       topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels:
-              app: latticework
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
@@ -129,21 +133,22 @@ spec:
             limits:
               memory: 2Gi
           # Asked inside the container, because the port speaks TLS with everybody else.
+          # Without -Y off, the wget of BusyBox would follow http_proxy, whatever no_proxy says.
           startupProbe:
             exec:
-              command: [wget, -qO-, http://127.0.0.1:7400/healthz/startup]
+              command: [wget, -Y, "off", -qO-, http://127.0.0.1:7400/healthz/startup]
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 150
           # A restarted node is ready once it has the indexes to take over from the next one.
           readinessProbe:
             exec:
-              command: [wget, -qO-, http://127.0.0.1:7400/healthz/ready]
+              command: [wget, -Y, "off", -qO-, http://127.0.0.1:7400/healthz/ready]
             periodSeconds: 5
             timeoutSeconds: 5
           livenessProbe:
             exec:
-              command: [wget, -qO-, http://127.0.0.1:7400/healthz/live]
+              command: [wget, -Y, "off", -qO-, http://127.0.0.1:7400/healthz/live]
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6

@@ -1,6 +1,7 @@
 /** What stands in the files of `examples/deploy` is there and fits: variables, fields, times, units. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -12,6 +13,8 @@ import { parse } from "yaml";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { verbs } from "../../src/cli/verbs.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
+import { HostNetwork } from "../support/host-network.ts";
+import { makeCertificates } from "../support/make-certificate.ts";
 import { requires } from "../support/requires.ts";
 import { runProgram } from "../support/run-program.ts";
 import { complaintsOf, container, manifests, podSpec, statefulSet } from "./manifests.ts";
@@ -19,6 +22,12 @@ import { complaintsOf, container, manifests, podSpec, statefulSet } from "./mani
 const folder = path.join(repositoryRoot, "examples/deploy");
 const read = (file: string): string => readFileSync(path.join(folder, file), "utf8");
 const unit = "latticework.service";
+/** The script with which the unit waits for its node, as systemd passes it to the shell. */
+const startProbe = /^ExecStartPost=.*? -c '(.*)'$/m
+  .exec(read(unit).replaceAll("\\\n", " "))![1]!
+  .replaceAll("$$", "$");
+/** A proxy that nothing answers at. */
+const proxy = { http_proxy: "http://127.0.0.1:1" };
 
 test("every variable is an option of start, or brings the secret", () => {
   const start = verbs.find(({ usage }) => usage.startsWith("start "));
@@ -114,7 +123,6 @@ test(
   "a start under systemd lasts until the node is ready, or has died",
   requires("wget"),
   async (t) => {
-    const [, written = ""] = /^ExecStartPost=.*? -c '(.*)'$/m.exec(read(unit)) ?? [];
     const asked: unknown[] = [];
     const node = createServer(({ url }, response) => {
       response.writeHead(asked.push(url) < 2 ? 503 : 200).end();
@@ -122,9 +130,13 @@ test(
     await new Promise<void>((resolve) => node.listen(0, "127.0.0.1", resolve));
     t.after(() => node.close());
     const waitFor = (pid: number) =>
-      runProgram("/bin/sh", ["-c", written.replaceAll("$$", "$")], {
+      runProgram("/bin/sh", ["-c", startProbe], {
         cwd: folder,
-        env: { MAINPID: `${pid}`, LATTICEWORK_PORT: `${(node.address() as AddressInfo).port}` },
+        env: {
+          ...proxy,
+          MAINPID: `${pid}`,
+          LATTICEWORK_PORT: `${(node.address() as AddressInfo).port}`,
+        },
       });
     await waitFor(spawnSync("true").pid);
     assert.equal(asked.length, 0);
@@ -132,6 +144,70 @@ test(
     assert.deepEqual(asked, ["/healthz/ready", "/healthz/ready"]);
   },
 );
+
+test(
+  "a start under systemd ends on any address, with or without a certificate",
+  requires("netns", "openssl", "wget"),
+  async (t) => {
+    const network = await HostNetwork.create(["a"]);
+    const certificates = await makeCertificates();
+    t.after(() => Promise.all([network.remove(), certificates.remove()]));
+    await network.setNames({ "a.test": ["a"] });
+    const [ip = "", ...inside] = network.place("a").inside!;
+    spawnSync(ip, [...inside, "ip", "address", "add", "fd77::1/64", "dev", "eth0", "nodad"]);
+    const tls = await certificates.make("node", ["DNS:a.test"]);
+    const program = `const { startNode } = await import("latticework/node");
+    await startNode({ functions: {}, ...JSON.parse(process.argv[1]) });`;
+    const hosts = [network.addressOf("a"), "fd77::1", "[fd77::1]", "a.test", "0.0.0.0", "::"];
+    for (const [index, host] of hosts.entries()) {
+      const listen = { host, port: 7_400 + index };
+      const options = { listen, advertise: "a.test", secret: "s".repeat(43), partitions: 1 };
+      const given = JSON.stringify(index % 2 === 0 ? { ...options, tls } : options);
+      const words = [...inside, process.execPath, "--input-type=module", "-e", program, given];
+      const node = spawn(ip, words, { cwd: repositoryRoot, stdio: "ignore" });
+      const exited = once(node, "exit");
+      const env = {
+        ...proxy,
+        MAINPID: `${node.pid}`,
+        LATTICEWORK_HOST: host,
+        LATTICEWORK_PORT: `${listen.port}`,
+      };
+      const { code } = await runProgram(ip, [...inside, "/bin/sh", "-c", startProbe], {
+        cwd: folder,
+        env,
+      });
+      const wasRunning = node.kill("SIGKILL");
+      await exited;
+      assert.deepEqual({ host, code, wasRunning }, { host, code: 0, wasRunning: true });
+    }
+  },
+);
+
+test("the probes of containers ignore http_proxy", requires("busybox"), async (t) => {
+  const node = createServer((_, response) => response.end("yes"));
+  await new Promise<void>((resolve) => node.listen(0, "127.0.0.1", resolve));
+  t.after(() => node.close());
+  const { startupProbe, readinessProbe, livenessProbe } = container;
+  const probes = [startupProbe, readinessProbe, livenessProbe].map(
+    (probe) => probe!.exec!.command!,
+  );
+  probes.push(/^HEALTHCHECK CMD (.*)$/m.exec(read("Dockerfile"))![1]!.split(" "));
+  for (const probe of probes) {
+    const words = probe.map((word) =>
+      word.replace("7400", `${(node.address() as AddressInfo).port}`),
+    );
+    const end = await runProgram("busybox", words, { cwd: folder, env: proxy });
+    assert.deepEqual(end, { code: 0, output: "yes" });
+  }
+});
+
+test("no two pods share a machine", () => {
+  const { labels } = statefulSet.spec!.template.metadata!;
+  assert.deepEqual(
+    podSpec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution,
+    [{ topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: labels } }],
+  );
+});
 
 test("KEDA scales the StatefulSet by the gauge, and removes one pod in five minutes", () => {
   const { spec } = parse(read("keda.yaml")) as { spec: Record<string, unknown> };

@@ -10,7 +10,11 @@ export interface Certificates {
   /** Signs all that `make` makes. */
   readonly authority: string;
   /** Writes `NAME.key` and `NAME.crt`, valid for `names`, such as `DNS:a.test` or `IP:127.0.0.2`. */
-  make(name: string, names: readonly string[]): Promise<{ key: string; cert: string }>;
+  make(
+    name: string,
+    names: readonly string[],
+    days?: number,
+  ): Promise<{ key: string; cert: string }>;
   remove(): Promise<void>;
 }
 
@@ -21,18 +25,33 @@ export async function makeCertificates(): Promise<Certificates> {
   const openssl = (...words: readonly string[]) =>
     promisify(execFile)("openssl", words, { cwd: folder });
   await openssl(
-    ...["req", "-x509", ...newKey, "-days", "2", "-subj", "/CN=Test authority"],
+    ...["req", "-x509", ...newKey, "-days", "30", "-subj", "/CN=Test authority"],
     ...["-keyout", "ca.key", "-out", "ca.crt"],
   );
   return {
     folder,
     authority: await readFile(path.join(folder, "ca.crt"), "utf8"),
-    async make(name, names) {
+    async make(name, names, days = 30) {
       const [key, cert] = [`${name}.key`, `${name}.crt`];
       await openssl(
-        ...["req", "-x509", ...newKey, "-days", "2", "-subj", `/CN=${name}`],
-        ...["-CA", "ca.crt", "-CAkey", "ca.key", "-addext", `subjectAltName=${names.join(",")}`],
-        ...["-addext", "basicConstraints=critical,CA:FALSE", "-keyout", key, "-out", cert],
+        ...[
+          "req",
+          "-new",
+          ...newKey,
+          "-subj",
+          `/CN=${name}`,
+          "-keyout",
+          key,
+          "-out",
+          `${name}.csr`,
+        ],
+        ...["-addext", `subjectAltName=${names.join(",")}`],
+        ...["-addext", "basicConstraints=critical,CA:FALSE"],
+      );
+      // Unlike `req`, this command accepts 0 days, which gives a certificate that expires at once.
+      await openssl(
+        ...["x509", "-req", "-in", `${name}.csr`, "-copy_extensions", "copy", "-days", `${days}`],
+        ...["-CA", "ca.crt", "-CAkey", "ca.key", "-out", cert],
       );
       return { key: path.join(folder, key), cert: path.join(folder, cert) };
     },

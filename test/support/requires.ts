@@ -30,6 +30,7 @@ export type Need =
   | "tmpfs"
   | "user"
   | "weed"
+  | "busybox"
   | "wget"
   | "workerd";
 
@@ -52,6 +53,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   nginx: () => spawnSync("nginx", ["-v"]).error?.message,
   "nats-server": () => spawnSync("nats-server", ["--version"]).error?.message,
   "redis-server": () => spawnSync("redis-server", ["--version"]).error?.message,
+  busybox: () => spawnSync("busybox", ["true"]).error?.message,
   curl: () => spawnSync("curl", ["--version"]).error?.message,
   deno: () => spawnSync("deno", ["--version"]).error?.message,
   history: whyNoHistory,
