@@ -70,7 +70,7 @@ const ofNode: Metrics<NodeFigures> = {
   memory_share: ["share of its memory that the node uses", ({ memory }) => memory],
   full: ["1 while the node is short of memory and takes no new keys", ({ full }) => Number(full)],
   disk_failing: [
-    "1 while the node cannot write to its data folder",
+    "1 while the node cannot write to its data folder, or its disk hangs",
     ({ disk }) => Number(disk?.problem !== undefined),
   ],
   bucket_failing: [

@@ -5,6 +5,7 @@
 import { backupFeature } from "../features/backup/feature.ts";
 import { broadcastFeature } from "../features/broadcast/feature.ts";
 import { bucketFeature } from "../features/bucket/feature.ts";
+import { certificateFeature } from "../features/certificate/feature.ts";
 import { computeFeature } from "../features/compute/feature.ts";
 import { conflictsFeature } from "../features/conflicts/feature.ts";
 import { connectorsFeature } from "../features/connectors/feature.ts";
@@ -74,5 +75,6 @@ export const allFeatures: readonly Feature[] = [
   slowCallsFeature,
   conflictsFeature,
   splitRisksFeature,
+  certificateFeature,
   idleFeature,
 ] satisfies Feature<CheckedHooks>[];

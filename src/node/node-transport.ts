@@ -11,13 +11,19 @@ import { AllowedOrigins } from "../transport/origins.ts";
 import type { NodeSettings } from "./options.ts";
 import { refusedPagesLog } from "./refused-pages.ts";
 
+/** What the caller may have made already, because other parts of the node use it too. */
+interface Prepared {
+  readonly port?: WebSocketTransportOptions["port"];
+  readonly certificate?: Certificate | undefined;
+}
+
 export function nodeTransport(
   settings: NodeSettings,
   platform: Pick<Platform, "clock" | "timers" | "logger">,
   { onRequest, onSocket }: Pick<WebSocketTransportOptions, "onRequest" | "onSocket"> = {},
-  port?: WebSocketTransportOptions["port"],
+  { port, certificate = certificateOf(settings, platform) }: Prepared = {},
 ): WebSocketTransport {
-  const { secrets, cluster, tls, auth, insecure } = settings;
+  const { secrets, cluster, auth, insecure } = settings;
   const allowedOrigins = new AllowedOrigins(settings.allowedOrigins);
   if (allowedOrigins.unusable.length > 0) {
     platform.logger.warn(
@@ -28,7 +34,7 @@ export function nodeTransport(
   }
   const policy: PortPolicy = {
     secret: secrets.length === 0 ? undefined : new ClusterSecret(secrets, cluster),
-    certificate: tls === undefined ? undefined : new Certificate(tls, platform),
+    certificate,
     servesClients: auth !== undefined,
     allowedOrigins,
     insecure,
@@ -41,4 +47,15 @@ export function nodeTransport(
     port,
     hangsUp: true,
   });
+}
+
+/**
+ * Loads the node's certificate, if it has one.
+ * @throws LatticeError `invalid_argument` if it cannot be read or used
+ */
+export function certificateOf(
+  { tls }: NodeSettings,
+  platform: Pick<Platform, "timers" | "logger">,
+): Certificate | undefined {
+  return tls && new Certificate(tls, platform);
 }

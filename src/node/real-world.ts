@@ -15,7 +15,7 @@ import type { WebSocketTransport } from "../transport/node/websocket-transport.t
 import { IdleWatch } from "./idle-watch.ts";
 import type { LatticeNode } from "./lattice-node.ts";
 import { launchNode } from "./launch.ts";
-import { nodeTransport } from "./node-transport.ts";
+import { certificateOf, nodeTransport } from "./node-transport.ts";
 import type { NodeSettings } from "./options.ts";
 import type { WatchingClient } from "./own-watches.ts";
 
@@ -51,13 +51,17 @@ export async function launchRealNode(
   const visits = idle && new Visits(idle.afterMs);
   const use = visits && { visits, callCount: 0 };
   try {
-    const transport = nodeTransport(settings, platform, gateway, { inherited, visits });
+    const certificate = certificateOf(settings, platform);
+    const transport = nodeTransport(settings, platform, gateway, {
+      port: { inherited, visits },
+      certificate,
+    });
     const compute = new ThreadPool({ logger: platform.logger, threads });
     const node = await launchNode(settings, {
       platform,
       transport,
       compute,
-      featureOptions: { ...featureOptions, idle: use },
+      featureOptions: { ...featureOptions, idle: use, certificate },
       folder: dataDir === undefined ? undefined : nodeFolder(dataDir),
       stores: { open: (address) => openStore(address, platform), gzip: threadedGzip },
       connectToWatch: (address, auth) => connectToWatch(address, auth, { platform, transport }),

@@ -92,11 +92,12 @@ function keysStatus({ partitions: { budget } }: NodeParts): KeysStatus {
 
 function diskStatus({
   foundation: { disk },
+  diskWatch,
   settings,
 }: NodeParts): Pick<NodeStatus, "disk" | "coldReads"> {
   if (disk === undefined) return {};
   const { failure, figures, path } = disk;
-  const problem = failure === undefined ? {} : { problem: failure.message };
+  const problem = failure === undefined ? diskWatch?.report : { problem: failure.message };
   return {
     disk: { folder: path, bytes: figures.bytes, ...problem },
     ...(settings.coldKeys && { coldReads: disk.coldReads }),

@@ -52,6 +52,8 @@ export interface NodeStatus {
   readonly awaited: readonly { readonly node: string; readonly partitions: number }[];
   /** The state of the node's data folder, if it has one. */
   readonly disk?: DiskStatus;
+  /** The TLS certificate that the node shows its clients, if it has one. */
+  readonly certificate?: CertificateStatus;
   /** The deployed code that the node runs. It is absent unless the node accepts deploys. */
   readonly code?: CodeStatus;
   /** The indexes that the node is building. It is absent if there are none. */
@@ -139,8 +141,17 @@ export interface NodeStatus {
 export interface DiskStatus {
   readonly folder: string;
   readonly bytes: number;
-  /** Why the data folder cannot be written at present. */
+  /** Why the data folder cannot be written at present: its disk is full, fails or hangs. */
   readonly problem?: string;
+  /** What to do about the problem, unless the node just has to retry. */
+  readonly advice?: string;
+}
+
+export interface CertificateStatus {
+  /** When the first certificate of the chain to expire does so, in milliseconds since the epoch. */
+  readonly expiresAt: number;
+  /** Present from two weeks before that time. */
+  readonly warning?: string;
 }
 
 /** The number and size of a node's keys, including its copies of other primaries' keys. */

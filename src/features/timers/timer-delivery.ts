@@ -52,6 +52,8 @@ export interface TimerDeliveryOptions {
   perform(task: TimerTask, done: TimerDone): void;
   /** Called once for a timer whose handler failed with a final error. */
   refused(task: TimerTask, error: LatticeError): void;
+  /** Called after each run that has succeeded, or has failed by the timer's own fault. */
+  ran?(task: TimerTask, error: LatticeError | undefined): void;
   /** Called for a timer that is no longer listed, although an unfinished run may have changed other keys. */
   abandoned?(task: TimerTask): void;
 }
@@ -217,6 +219,8 @@ export class TimerDelivery {
     pending.isFiring = true;
     this.#options.perform(pending, (error, isOwnFault = false) => {
       pending.isFiring = false;
+      const counts = error === undefined || (!pending.isGone && (isOwnFault || isFinal(error)));
+      if (counts && !pending.isRefused) this.#options.ran?.(pending, error);
       this.#ended(pending, error, isOwnFault);
       this.#queueNext(pending.all);
       ended();

@@ -17,6 +17,8 @@ import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { Draft } from "../../state/draft.ts";
 import { Entity } from "../../state/entity.ts";
 import { noTimers, type EntityTimer } from "../../state/envelope/timers.ts";
+import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
+import { FailingTimers } from "./failing-timers.ts";
 import { HeldTimers } from "./held-timers.ts";
 import { Leases } from "./leases.ts";
 import { keepWork, workUnder } from "../../runtime/context/work.ts";
@@ -57,6 +59,7 @@ export interface TimerRule {
 
 export class TimerDriver {
   readonly delivery: TimerDelivery;
+  readonly failing: FailingTimers;
   readonly #runtime: Runtime;
   /** The entities whose timers have been passed to `delivery`. */
   readonly #told = new LedKeys<EntityName>();
@@ -69,6 +72,7 @@ export class TimerDriver {
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
     const { scheduler, clusterNow, platform, events } = runtime;
+    this.failing = new FailingTimers(platform);
     this.delivery = new TimerDelivery({
       scheduler,
       clusterNow,
@@ -77,6 +81,7 @@ export class TimerDriver {
         const hasBegun = runtime.defects.run(() => this.#perform(task, done));
         if (!hasBegun) done(new LatticeError("unavailable", "it did not begin"));
       },
+      ran: (task, error) => this.#ran(task, error),
       abandoned: ({ entity, timer: { id, operation } }) => {
         const { partitions } = runtime;
         // Otherwise the timer has only moved to another primary.
@@ -125,6 +130,7 @@ export class TimerDriver {
   /** Reschedules an entity's timers after a commit. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     let present = entity.timers;
+    this.failing.timersChanged(entity.name, present);
     for (const rule of this.#rules) present = rule.timersOf(entity, present);
     // Fast path: most entities have none.
     if (present.length === 0 && this.#told.size === 0) return;
@@ -154,6 +160,7 @@ export class TimerDriver {
   partitionChanged(partition: PartitionId, leads: boolean): void {
     this.#dormantCounts.delete(partition);
     if (leads) return;
+    this.failing.partitionLost(partition);
     for (const name of this.#told.take(partition)) {
       this.delivery.update(name, noTimers);
       this.#leases.drop(name);
@@ -168,6 +175,18 @@ export class TimerDriver {
     if (replica.summary(name) !== undefined) dormantKeys.announceAgain(name);
     else this.entityChanged(partition, replica.committedEntity(name) ?? Entity.create(name));
   };
+
+  /** Notes how a run of a repeating timer has ended. With `ctx.fail`, a handler skips a period on purpose. */
+  #ran({ entity, timer }: TimerTask, error: LatticeError | undefined): void {
+    if (timer.every === undefined) return;
+    if (error === undefined || isDeliberate(error)) return this.failing.forget(entity, timer.id);
+    const { partitions, turns } = this.#runtime;
+    const message = turns.meter.failures.thrownFor(error) ?? error.message;
+    this.failing.failed(partitions.partitionOf(entity), entity, timer, {
+      code: error.code,
+      message,
+    });
+  }
 
   #perform(task: TimerTask, done: TimerDone): void {
     const address = this.#runtime.addresses.ofName(task.entity);

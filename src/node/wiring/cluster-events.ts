@@ -42,6 +42,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
     },
     secondPassed: () => {
       parts.clockWatch.look();
+      parts.diskWatch?.look();
       parts.memory.look();
       parts.stalls.look();
       parts.detours.look();

@@ -6,6 +6,7 @@
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { LatticeError } from "../../model/error.ts";
+import { firstToExpireIn, type CertificateExpiry } from "../../platform/node/certificate-expiry.ts";
 import type { Logger, Platform, Timer, Timers } from "../../platform/platform.ts";
 
 /** A TLS key and certificate, each as PEM text or the path of a PEM file. */
@@ -28,6 +29,7 @@ export class Certificate {
   readonly #timers: Pick<Timers, "after">;
   readonly #logger: Logger;
   #pair: KeyPair;
+  #firstToExpire: CertificateExpiry | undefined;
   #renewed: ((pair: KeyPair) => void) | undefined;
   #timer: Timer | undefined;
   /** The last error in reloading the certificate, kept so that it is logged only once. */
@@ -44,6 +46,7 @@ export class Certificate {
     try {
       this.#pair = { key: textOf(source.key), cert: textOf(source.cert) };
       createSecureContext(this.#pair);
+      this.#firstToExpire = firstToExpireIn(this.#pair.cert);
     } catch (cause) {
       const remedy = "key and cert must be PEM texts or files, and belong together";
       const message = `startNode: tls: ${messageOf(cause)}: ${remedy}`;
@@ -54,6 +57,11 @@ export class Certificate {
   /** The key and certificate currently in use. */
   get pair(): KeyPair {
     return this.#pair;
+  }
+
+  /** The certificate that expires first in the chain that is in use. */
+  get firstToExpire(): CertificateExpiry | undefined {
+    return this.#firstToExpire;
   }
 
   /**
@@ -86,6 +94,7 @@ export class Certificate {
       const pair = { key: textOf(key), cert: textOf(cert) };
       if (pair.key !== this.#pair.key || pair.cert !== this.#pair.cert) {
         createSecureContext(pair);
+        this.#firstToExpire = firstToExpireIn(pair.cert);
         this.#pair = pair;
         this.#renewed?.(pair);
         this.#logger.info("uses the renewed certificate");

@@ -1,0 +1,25 @@
+import { X509Certificate } from "node:crypto";
+
+export interface CertificateExpiry {
+  /** Whom the certificate is for, on one line, such as `CN=node-1`. */
+  readonly subject: string;
+  /** In milliseconds since the epoch. */
+  readonly expiresAt: number;
+  /** The same time as ISO text. */
+  readonly expiryText: string;
+}
+
+/** Finds the certificate that expires first among all those in a PEM text. */
+export function firstToExpireIn(pem: string): CertificateExpiry | undefined {
+  const blocks = pem.match(/-----BEGIN [\w ]*CERTIFICATE-----.*?-----END [\w ]*-----/gs) ?? [];
+  return blocks.map(expiryOf).sort((a, b) => a.expiresAt - b.expiresAt)[0];
+}
+
+function expiryOf(block: string): CertificateExpiry {
+  const { subject, subjectAltName, validTo } = new X509Certificate(block);
+  // A certificate may have its names only in the extension.
+  const name = subject || (subjectAltName ?? "no name");
+  const end = new Date(validTo);
+  const expiryText = end.toISOString().replace(".000", "");
+  return { subject: name.replaceAll("\n", ", "), expiresAt: end.getTime(), expiryText };
+}
