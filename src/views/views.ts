@@ -48,6 +48,11 @@ export interface Overview extends Percentiles {
    * not affect `healthy`.
    */
   readonly failingKeys?: readonly Remark[];
+  /**
+   * Missing nodes, expiring certificates and repeating timers that keep failing; absent if there are
+   * none. They do not affect `healthy`.
+   */
+  readonly warnings?: readonly Remark[];
   /** What was saved aside in the bucket, newest first; absent if nothing was. It does not affect `healthy`. */
   readonly savedAside?: readonly Remark[];
   /** The progress of the indexes that a deploy or rollback waits for, if any. It does not affect `healthy`. */

@@ -3,6 +3,10 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { startNode } from "latticework/node";
 import { functions } from "../../examples/cart/functions.ts";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import { makeCertificates } from "../support/make-certificate.ts";
+import { requires } from "../support/requires.ts";
 import { CliProcess, runCli } from "./cli-process.ts";
 
 const options = { functions, logger: "silent", listen: { port: 0 } } as const;
@@ -104,6 +108,31 @@ test("where nobody listens the exit code says unreachable", async () => {
   assert.equal(how, 3);
   assert.match(stderr, /no node answers at .*ECONNREFUSED/);
 });
+
+test(
+  "doctor names an expired certificate, also if that keeps it from connecting",
+  requires("openssl"),
+  async (t) => {
+    const certificates = await makeCertificates();
+    t.after(() => certificates.remove());
+    const tls = await certificates.make("node", ["IP:127.0.0.1"], 0);
+    await using node = await startNode({ ...options, tls });
+    await until(
+      "it has expired",
+      patienceMs,
+      () => Date.now() > node.status().certificate!.expiresAt + 1_000,
+    );
+    const trusting = { env: { NODE_EXTRA_CA_CERTS: `${certificates.folder}/ca.crt` } };
+    const remote = await runCli(
+      ["doctor", "--node", node.address.replace("ws:", "wss:")],
+      trusting,
+    );
+    assert.match(remote.stderr, /the TLS certificate of wss:.* has expired: renew it/);
+    const local = await runCli(["status", "--node", node.address]);
+    assert.match(local.stderr, /the TLS certificate for CN=node expired at/);
+    assert.deepEqual([remote.how, local.how], [3, 0]);
+  },
+);
 
 test("a password in a node's address is sent, and never printed", async () => {
   const logins = new Set<string | undefined>();

@@ -8,7 +8,7 @@ import type { RunVerb } from "../verb.ts";
 import { adviceText } from "./advice-text.ts";
 import { Operator } from "./operator.ts";
 
-const settleSeconds = 10;
+const settleMs = 10_000;
 
 export const run: RunVerb = async (invocation, terminal) => {
   const view = await settled(await Operator.reach(invocation), terminal);
@@ -34,11 +34,14 @@ function markOf({ isGood, isWarning }: Finding): string {
  * copying, which is normal after a start or the loss of a node.
  */
 async function settled(operator: Operator, terminal: Terminal): Promise<DoctorView> {
-  let view = await operator.view("doctor");
-  for (let waited = 0; waited < settleSeconds && view.isCopying; waited += 1) {
+  const until = performance.now() + settleMs;
+  for (;;) {
+    const askedAt = performance.now();
+    const view = await operator.view("doctor");
+    // An answer takes seconds while a node is silent, and the next one would take as long.
+    const answerMs = performance.now() - askedAt;
+    if (!view.isCopying || performance.now() + answerMs > until) return view;
     terminal.progress("waiting until all copies are made …");
     await pause(1_000);
-    view = await operator.view("doctor");
   }
-  return view;
 }

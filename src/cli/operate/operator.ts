@@ -215,6 +215,12 @@ export class Operator {
 
   #unreachable(error: unknown): LatticeError {
     const { cause } = error as { readonly cause?: NodeJS.ErrnoException };
+    if (cause?.code === "CERT_HAS_EXPIRED") {
+      return new LatticeError(
+        "unavailable",
+        `the TLS certificate of ${this.address}, or one of its chain, has expired: renew it, or name another node (--node)`,
+      );
+    }
     const why = cause?.code ?? (error instanceof Error ? error.message : String(error));
     return new LatticeError(
       "unavailable",

@@ -52,6 +52,7 @@ export const run: RunVerb = async (invocation, terminal) => {
 /** What deserves attention, but leaves the cluster healthy. */
 function harmlessRemarks(view: Overview): Remark[] {
   return [
+    ...(view.warnings ?? []),
     view.deployBuild,
     view.heldAt === undefined ? undefined : heldRemark(view.heldAt),
     view.format === undefined ? olderNode : view.upgrade,

@@ -41,9 +41,11 @@ export function OverviewPage({ overview, samples }: PageProps) {
               {undefinedFunctionText(each)}
             </p>
           ))}
-          {view.failingKeys?.map((each) => (
-            <Warning key={each.what} remark={each} />
-          ))}
+          {[view.warnings, view.failingKeys]
+            .flatMap((some = []) => some)
+            .map((each) => (
+              <Warning key={each.what} remark={each} />
+            ))}
           {view.deployBuild && <Warning remark={view.deployBuild} />}
           {view.upgrade && <Warning remark={view.upgrade} />}
           {view.refusedSendCount > 0 && (

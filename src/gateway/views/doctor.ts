@@ -9,11 +9,14 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { failedTaskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { DoctorView, Finding, RefusedView, Remark } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
+import { hasSilent, unheardRemarks } from "./absent-nodes.ts";
 import { bucketFindingsOf, bucketNowOf, savedAsideOf } from "./bucket.ts";
+import { certificateRemarks } from "./certificates.ts";
 import { slowReadRemarks } from "./cold-reads.ts";
 import { conflictsOf } from "./conflicts.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
+import { failingTimersOf } from "./failing-timers.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { buildRemarks, missingStandbyRemarks } from "./index-builds.ts";
 import { largePartitionRemarks } from "./large-partition.ts";
@@ -48,6 +51,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     now,
     misfits,
     changedKinds,
+    failingTimers,
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
@@ -65,7 +69,9 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     bucketNowOf(node),
     survey(node, "misfits"),
     survey(node, "changedKinds"),
+    failingTimersOf(node, principal),
   ]);
+  const isWaiting = hasSilent(members, health);
   const troubles = troublesOf(members, health, new Visibility(principal, node.registry)).map(
     (trouble) => ({ isGood: false, ...trouble }),
   );
@@ -75,13 +81,16 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const failedTasks = failedTaskRemarks(counts.tasks);
   // Warnings leave the cluster healthy, and so change no exit code.
   const warnings: readonly Remark[] = [
+    ...unheardRemarks(health),
+    ...certificateRemarks(statuses),
+    ...(isWaiting ? [] : failingTimers),
     ...savedAside,
     ...conflicts,
     ...[...new Set([...changedKinds.values()].flat())].map((what) => ({
       what: printable(what),
       advice: "declare the old kind again, and give the new field another name",
     })),
-    ...strainRemarks(strain, node.parts.settings.partitionCount),
+    ...(isWaiting ? [] : strainRemarks(strain, node.parts.settings.partitionCount)),
     ...largePartitionRemarks(largest),
     ...missingStandbyRemarks(statuses),
     ...buildRemarks(statuses, "deploy"),
@@ -89,8 +98,11 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   ];
   const findings: readonly Finding[] = [
     ...(troubles.length === 0 ? [well] : troubles),
-    ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
+    ...quarantineRemarks(isWaiting ? { ...quarantine, overruns: [] } : quarantine).map(
+      (remark) => ({ isGood: false, ...remark }),
+    ),
     ...connectors.troubles.map((remark) => ({ isGood: false, ...remark })),
+    ...(isWaiting ? [] : [numberOfNodes(setup)]),
     ...setupFindingsOf(setup),
     ...misfitFindingsOf(misfits),
     ...bucketFindingsOf(health, now),
@@ -107,14 +119,15 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   return {
     healthy: findings.every(({ isGood }) => isGood),
     isCopying:
-      [...health.values()].some(({ lackingCount }) => lackingCount > 0) ||
-      buildRemarks(statuses, "takeover").length > 0,
+      !isWaiting &&
+      ([...health.values()].some(({ lackingCount }) => lackingCount > 0) ||
+        buildRemarks(statuses, "takeover").length > 0),
     findings,
   };
 }
 
 export function setupFindingsOf(setup: Survey<"setup">): readonly Finding[] {
-  return [numberOfNodes, sameFunctions, exposure, clocks].map((check) => check(setup));
+  return [sameFunctions, exposure, clocks].map((check) => check(setup));
 }
 
 function refusedSends(view: RefusedView): Finding {

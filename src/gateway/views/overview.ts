@@ -6,9 +6,12 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { sum } from "../../views/sum.ts";
 import type { Overview, UndefinedFunctionView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
+import { hasSilent, unheardRemarks } from "./absent-nodes.ts";
 import { bucketFieldsOf, bucketNowOf, savedAsideOf } from "./bucket.ts";
+import { certificateRemarks } from "./certificates.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
+import { failingTimersOf } from "./failing-timers.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { buildRemarks } from "./index-builds.ts";
 import { nodeViewOf } from "./nodes.ts";
@@ -35,6 +38,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     now,
     { connectors, troubles: ofConnectors },
     savedAside,
+    failingTimers,
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "load"),
@@ -48,9 +52,11 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     bucketNowOf(node),
     connectorsOf(node, principal),
     savedAsideOf(node),
+    failingTimersOf(node, principal),
   ]);
+  const isWaiting = hasSilent(members, health);
   const troubles = [
-    ...quarantineRemarks(quarantine),
+    ...quarantineRemarks(isWaiting ? { ...quarantine, overruns: [] } : quarantine),
     ...troublesOf(members, health, new Visibility(principal, node.registry)),
     ...ofConnectors,
     ...lost,
@@ -61,6 +67,11 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
   const saved = bucketFieldsOf(health, now);
   const statuses = [...health.values()].map(({ status }) => status);
   const [deployBuild] = buildRemarks(statuses, "deploy");
+  const warnings = [
+    ...unheardRemarks(health),
+    ...certificateRemarks(statuses),
+    ...(isWaiting ? [] : failingTimers),
+  ];
   const { isGood: _, ...upgrade } = upgradeFindingOf(format.stages, health);
   return {
     cluster: node.parts.settings.cluster,
@@ -68,6 +79,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     summary: summaryOf(members.length, health.size, troubles.length, saved),
     troubles,
     undefinedFunctions: undefinedFunctionsOf(health),
+    ...(warnings.length > 0 && { warnings }),
     ...(failingKeys.length > 0 && { failingKeys }),
     ...(savedAside.length > 0 && { savedAside }),
     ...(deployBuild && { deployBuild }),

@@ -6,6 +6,7 @@ import type { NodeStatus } from "../../node/status.ts";
 import type { Remark } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
+import { hasSilent, lossOf } from "./absent-nodes.ts";
 import { bucketTroublesOf } from "./bucket.ts";
 import { buildRemarks } from "./index-builds.ts";
 import type { Survey } from "./survey.ts";
@@ -24,11 +25,13 @@ export function troublesOf(
   const lost = members.filter(({ id }) => !health.has(id));
   const present = members.filter(({ id }) => health.has(id));
   const statuses = [...health.values()].map(({ status }) => status);
+  const isWaiting = hasSilent(members, health);
   return [
     ...(lost.length > 0 ? lost.map(lossOf) : ownerlessOf(health)),
     ...present.flatMap((member) => {
       const report = health.get(member.id)!;
-      return troublesOfNode(member, { ...report, status: visibility.status(report.status) });
+      const status = visibility.status(report.status);
+      return troublesOfNode(member, { ...report, status, ...(isWaiting && { lackingCount: 0 }) });
     }),
     ...buildRemarks(statuses, "searches"),
     ...buildRemarks(statuses, "takeover"),
@@ -73,13 +76,6 @@ function codeTroublesOf(health: Survey<"health">): readonly Remark[] {
   );
 }
 
-function lossOf({ id, status }: MemberUpdate): Remark {
-  if (status !== "dead")
-    return { what: `${id} does not answer`, advice: "check its log and its network connection" };
-  const advice = "restart it or, if it will never return, run";
-  return { what: `${id} is dead`, advice, command: ["forget", id] };
-}
-
 function troublesOfNode(
   { id, damped }: MemberUpdate,
   { status, lackingCount }: Report<"health">,
@@ -94,11 +90,6 @@ function troublesOfNode(
       ? "restore a backup into more partitions and nodes"
       : "start another node";
   const troubles: readonly (readonly [boolean, string, string])[] = [
-    [
-      status.disk?.problem !== undefined,
-      `cannot write to its data directory: ${status.disk?.problem ?? ""}`,
-      "the node retries every few seconds; durable calls are refused while a majority cannot write to disk",
-    ],
     [
       status.usage?.problem !== undefined,
       `cannot deliver its usage: ${printable(status.usage?.problem ?? "")}`,
@@ -140,7 +131,15 @@ function troublesOfNode(
   const others = troubles
     .filter(([is]) => is)
     .map(([, what, advice]) => ({ what: `${id} ${what}`, advice }));
-  return [...awaited, ...others, ...otherProblemsOf(status)];
+  return [...awaited, ...diskTroublesOf(status), ...others, ...otherProblemsOf(status)];
+}
+
+function diskTroublesOf({ node, disk }: NodeStatus): readonly Remark[] {
+  if (disk?.problem === undefined) return [];
+  const advice =
+    disk.advice ??
+    "the node retries every few seconds; durable calls are refused while a majority cannot write to disk";
+  return [{ what: `${node} cannot write to its data directory: ${disk.problem}`, advice }];
 }
 
 /** What a feature may put into its field of a node's status. */
