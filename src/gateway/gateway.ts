@@ -28,6 +28,7 @@ import { answerOpenApi } from "./openapi.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
 import { answerRows, isOfRows } from "./rows-route.ts";
 import { answerSearch, isSearch } from "./search-route.ts";
+import { refuseWhileWaiting, startingText } from "./starting.ts";
 import { WatchRoute } from "./watch-route.ts";
 import { answerFetch, guardingCookies } from "./web-fetch.ts";
 import { hasWebhook, WebhookRoute } from "./webhooks/webhook-route.ts";
@@ -41,6 +42,8 @@ export class Gateway {
   readonly #yjs: YjsRoute;
   readonly #webhooks = new WebhookRoute();
   #node: LatticeNode | undefined;
+  /** The node, while it waits for others before `open`. */
+  #waiting: LatticeNode | undefined;
 
   constructor(platform: Platform) {
     this.#platform = platform;
@@ -93,9 +96,15 @@ export class Gateway {
     this.router.add("console", (request) => pages.answer(request, this.#started.access));
   }
 
+  /** Lets operators learn which nodes this one waits for, until it has started. */
+  awaitPeers(node: LatticeNode): void {
+    this.#waiting = node;
+  }
+
   /** Begins routing requests to the node, once it has started. */
   open(node: LatticeNode): void {
     this.#node = node;
+    this.#waiting = undefined;
     this.#answerPassedOn = this.#guarded(node.parts.settings.allowedOrigins);
     this.#yjs.open(node);
     this.#webhooks.open(node);
@@ -138,7 +147,7 @@ export class Gateway {
   }
 
   get #started(): LatticeNode {
-    if (this.#node === undefined) throw new LatticeError("unavailable", "this node is starting");
+    if (this.#node === undefined) throw new LatticeError("unavailable", startingText);
     if (this.#node.isStopped) throw new LatticeError("unavailable", "this node has stopped");
     return this.#node;
   }
@@ -149,6 +158,8 @@ export class Gateway {
     route: (node: LatticeNode, request: AdmittedRequest) => ReturnType<Route>,
   ): void {
     this.router.add(name, ({ http, path, query }) => {
+      if (this.#waiting !== undefined && name === "admin")
+        return refuseWhileWaiting(this.#waiting, http);
       const node = this.#started;
       const principal = principalOf(node.access, http);
       if (!(principal instanceof Promise)) return route(node, { http, path, query, principal });

@@ -51,7 +51,7 @@ export interface NodeWorld {
    */
   readonly connectToWatch: (address: string, auth: string) => Promise<WatchingClient>;
   /** Called if the node needs connections from other nodes to become ready. */
-  readonly awaitsPeers?: (() => void) | undefined;
+  readonly awaitsPeers?: ((node: LatticeNode) => void) | undefined;
 }
 
 /**
@@ -64,7 +64,7 @@ export interface NodeWorld {
 export async function launchNode(settings: NodeSettings, world: NodeWorld): Promise<LatticeNode> {
   const { signal } = settings;
   const { node, failed } = await beginNode(settings, world);
-  if (expectsPeers(node)) world.awaitsPeers?.();
+  if (expectsPeers(node)) world.awaitsPeers?.(node);
   let isLaunched = false;
   void failed.then((error) => {
     if (isLaunched) world.platform.logger.error(error.message, { code: error.code });

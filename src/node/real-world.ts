@@ -23,6 +23,7 @@ import type { WatchingClient } from "./own-watches.ts";
 export interface Surroundings {
   readonly platform: NodePlatform;
   readonly gateway: NonNullable<Parameters<typeof nodeTransport>[2]> & {
+    awaitPeers(node: LatticeNode): void;
     open(node: LatticeNode): void;
   };
   readonly connectToWatch: (
@@ -65,7 +66,10 @@ export async function launchRealNode(
       folder: dataDir === undefined ? undefined : nodeFolder(dataDir),
       stores: { open: (address) => openStore(address, platform), gzip: threadedGzip },
       connectToWatch: (address, auth) => connectToWatch(address, auth, { platform, transport }),
-      awaitsPeers: () => inherited?.open(),
+      awaitsPeers: (waiting) => {
+        gateway.awaitPeers(waiting);
+        inherited?.open();
+      },
     });
     void node.stopped.then(() => compute.close());
     gateway.open(node);

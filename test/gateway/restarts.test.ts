@@ -1,8 +1,10 @@
 /** What becomes of connections when their node stops, and of readers when it is back. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { connect as dial } from "node:net";
+import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { EventSource } from "eventsource";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
@@ -140,4 +142,50 @@ test("an EventSource whose query refuses for good is told why, and stops", async
   await soon(() => reader.source.readyState === reader.source.CLOSED || reader.seen.length > 1);
   assert.equal(reader.seen.length, 1);
   assert.match(reader.seen[0]!, /closed for good/);
+});
+
+test("a restarted node that waits for another names it, but only to operators", async (t) => {
+  const folder = mkdtempSync(`${tmpdir()}/latticework-waiting-`);
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [port = 0] = await pickPorts(1);
+  const options = {
+    ...tallyOptions,
+    nodeId: "a",
+    listen: { port },
+    auth: ({ token }: { readonly token?: string | undefined }) => ({
+      id: "someone",
+      grants: token === "operator" ? [{ may: ["observe" as const] }] : [],
+    }),
+  };
+  {
+    await using first = await startNode({ ...options, dataDir: `${folder}/a` });
+    await using second = await startNode({ ...tallyOptions, nodeId: "b", join: [first.address] });
+    // The copy is what a power cut would leave, once the folder names the second node.
+    const [log = ""] = readdirSync(`${folder}/a`).filter((name) => name.startsWith("log-"));
+    const written = () =>
+      readdirSync(`${folder}/a/${log}`).map((name) => readFileSync(`${folder}/a/${log}/${name}`));
+    await soon(() => written().some((bytes) => bytes.includes(second.address)));
+    cpSync(`${folder}/a/${log}`, `${folder}/copy/${log}`, { recursive: true });
+  }
+  const stop = new AbortController();
+  const starting = startNode({
+    ...options,
+    dataDir: `${folder}/copy`,
+    minNodes: 2,
+    signal: stop.signal,
+  });
+  t.after(() => stop.abort());
+  const detailFor = async (token: string): Promise<string> => {
+    const headers = { authorization: `Bearer ${token}` };
+    const answer = await fetch(`http://127.0.0.1:${port}/admin/status`, { headers }).catch(
+      () => undefined,
+    );
+    return ((await answer?.json()) as { detail: string } | undefined)?.detail ?? "";
+  };
+  await until("it names b", patienceMs, async () =>
+    (await detailFor("operator")).endsWith("has not heard of b yet"),
+  );
+  assert.equal(await detailFor("user"), "this node is starting");
+  stop.abort();
+  await assert.rejects(starting, { code: "cancelled" });
 });

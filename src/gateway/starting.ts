@@ -1,0 +1,29 @@
+/** Tells an operator why a restarted node is not ready yet. */
+import { LatticeError } from "../model/error.ts";
+import { isGranted } from "../model/principal.ts";
+import type { LatticeNode } from "../node/lattice-node.ts";
+import type { HttpRequest } from "../transport/http.ts";
+import { principalOf } from "./authorization.ts";
+
+export const startingText = "this node is starting";
+
+/**
+ * Refuses a request to a node that waits for others. Whoever may observe the cluster learns which of
+ * the nodes in its data folder it has not heard of.
+ * @throws LatticeError `unavailable`
+ */
+export async function refuseWhileWaiting(node: LatticeNode, http: HttpRequest): Promise<never> {
+  const missing = [...node.parts.cluster.unheard].sort();
+  const isNamed = missing.length > 0 && (await mayObserve(node, http));
+  const more = isNamed ? `, and has not heard of ${missing.join(", ")} yet` : "";
+  throw new LatticeError("unavailable", startingText + more);
+}
+
+async function mayObserve(node: LatticeNode, http: HttpRequest): Promise<boolean> {
+  try {
+    return isGranted(await principalOf(node.access, http), "observe");
+  } catch {
+    // The `auth` function may need the cluster, so its refusal says nothing about the token yet.
+    return false;
+  }
+}
