@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
+import type { NodeStatus } from "latticework/node";
 import { allNodes, Operator, type AllNodes, type ReachedNode } from "../operate/operator.ts";
 import type { Invocation } from "../verb.ts";
 
@@ -16,6 +17,11 @@ export interface Source {
   readonly operator: Operator;
   /** Whether the node has to forward the request to the node that holds the partition. */
   readonly forwards: boolean;
+}
+
+/** Whether a node is older than version 0.8.0, and so does not say what a command leaves behind. */
+export function isOldNode({ version = "0.1.0" }: Pick<NodeStatus, "version">): boolean {
+  return /^0\.[0-7]\./.test(version);
 }
 
 export class Cluster {
@@ -49,6 +55,11 @@ export class Cluster {
   /** The cluster format, as of the last `look`. */
   get format(): number {
     return Math.max(...this.#reached.map(({ status }) => status.format ?? 0));
+  }
+
+  /** Whether a node is known to be older than version 0.8.0, as of the last `look`. */
+  get hasOldNodes(): boolean {
+    return this.#reached.some(({ status }) => isOldNode(status));
   }
 
   /** Whether no node holds a key. */

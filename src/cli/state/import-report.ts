@@ -45,7 +45,10 @@ export class ImportReport {
   }
 
   get hasFailures(): boolean {
-    return this.#refusals.failedCount + (this.pruned?.notDeleted ?? 0) > 0;
+    const { failedCount, laterCount } = this.#refusals;
+    // `--prune` promises the keys of the export, so a newer key that stays is a failure too.
+    const differing = this.pruned === undefined ? 0 : this.pruned.notDeleted + laterCount;
+    return failedCount + differing > 0;
   }
 
   readonly admits = (line: Line): boolean => {

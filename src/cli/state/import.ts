@@ -29,6 +29,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const rows = await rowsOf(given, cluster, terminal);
   const flags = await withReplaceTime(given, cluster, terminal);
   const page = pageOf(flags, versions);
+  warnOfOldNodes(flags, cluster, terminal);
   const report = new ImportReport(flags, rows?.header?.text);
   if (flags.prune === true) report.pruned = await prune(flags, cluster, terminal);
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
@@ -58,6 +59,18 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next([...(dryRun && !report.hasFailures ? real : ["status"]), ...nodes]);
   return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
+
+function warnOfOldNodes(flags: ImportFlags, cluster: Cluster, terminal: Terminal): void {
+  if (!cluster.hasOldNodes) return;
+  const warn = (flaw: string): void => {
+    const warning = `Nodes before version 0.8.0 ${flaw}.`;
+    terminal.caveat({ warning }, warning);
+  };
+  if (flags.timers === false)
+    warn("let the keys of a function with ttlMs expire despite --no-timers");
+  if (flags.prune === true)
+    warn("keep the unique values of a key whose line has none, despite --prune");
+}
 
 /** Adds `--yes` if the import would ask for it, since its dry run has shown the warning. */
 function confirmed(flags: ImportFlags, rows: RowsFile | undefined): ImportFlags {
@@ -156,7 +169,8 @@ function pageOf(flags: ImportFlags, versions: readonly string[]): string {
   // Rows say nothing of timers.
   const query = new URLSearchParams(flags.function === undefined ? "" : "no-timers");
   if (dryRun === true) query.set("dry-run", "");
-  if (timers === false) query.set("no-timers", "");
+  if (timers === false) for (const name of ["no-timers", "no-ttl"]) query.set(name, "");
+  if (flags.prune === true) query.set("unedited", "");
   if (typeof replace === "string") query.set("replace-before", replace);
   for (const version of versions) query.append("from-version", version);
   return `import?${query.toString()}`;

@@ -5,7 +5,6 @@
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { expireOperation } from "../../definition/expiry.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -20,6 +19,7 @@ import {
 import { withUndeclared } from "../../state/undeclared-fields.ts";
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import { followAgain } from "../events/pump.ts";
+import type { TimerDriver } from "../timers/timer-driver.ts";
 import { acquire } from "../unique/acquire.ts";
 import { hasClaims, type Claims } from "../unique/claims.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -52,23 +52,28 @@ export interface AdoptInput {
 
 /**
  * Creates the operation that writes an imported state into an entity.
- * @param holdTimers delays an imported entity's timers, which may be overdue and would otherwise
+ * @param timers delays an imported entity's timers, which may be overdue and would otherwise
  *   fire before the remaining keys are imported
  */
 export function adoptionOperation(
   services: Runtime,
   staged: StagedLoads,
-  holdTimers: (name: EntityName) => void,
+  timers: Pick<TimerDriver, "hold" | "prolongHold">,
 ): TurnOperation {
+  const begin = ({ request }: Turn): AdoptInput => {
+    // Only nodes send this operation, so its input is trusted.
+    const input = decodeValue(request.input) as Value & AdoptInput;
+    if (input.isOneOfMany && !input.isDryRun) timers.prolongHold();
+    return input;
+  };
   const finish = (turn: Turn, { state: { fields }, isOneOfMany }: AdoptInput): void => {
-    if (isOneOfMany && (timersField in fields || expiryField in fields)) holdTimers(turn.name);
+    if (isOneOfMany && (timersField in fields || expiryField in fields)) timers.hold(turn.name);
     followAgain(turn, services, (fields[followedField] ?? {}) as Readonly<Record<string, string>>);
   };
   const adopt = (draft: Draft, turn: Turn): AdoptResult | Promise<AdoptResult> => {
     // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
-    // Only nodes send this operation, so its input is trusted.
-    const input = decodeValue(turn.request.input) as Value & AdoptInput;
+    const input = begin(turn);
     const { entity } = draft;
     const isTaken = entity.stateBytes > 0 && !entity.hasExpired(services.expiryNow());
     if (input.isOnlyIfEmpty === true && isTaken && !entity.isReserved) return "later";

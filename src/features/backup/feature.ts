@@ -50,7 +50,7 @@ export const backupFeature: Feature<Backups> = (runtime) => {
     keepCut: (id) => keepCut(runtime, id),
     endCut: (id) => endCut(runtime, id),
     operations: {
-      [adoptOperation]: adoptionOperation(runtime, staged, (name) => timers.hold(name)),
+      [adoptOperation]: adoptionOperation(runtime, staged, timers),
       [restoreOperation]: restorationOperation(runtime, staged),
       [loadOperation]: batchOperation(runtime, staged),
       ...answering(cutOperation, ({ input }) => cuts.answer(input)),

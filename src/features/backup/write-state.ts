@@ -55,10 +55,17 @@ export interface WriteOptions {
    */
   readonly replaceBefore?: number;
   /**
-   * Whether to leave the key's timers and expiry unchanged, and skip expired entries. Backup
-   * entries ignore this.
+   * Whether to ignore the entry's timers and expiry, and skip expired entries. The key keeps those
+   * that it has. Backup entries ignore this.
    */
   readonly leavesTimers?: boolean;
+  /**
+   * Whether a key that has no expiry gets none from its function's `ttlMs` either. That is always so
+   * if the entry's own expiry is ignored, because the key would expire at the wrong time.
+   */
+  readonly skipsTtl?: boolean;
+  /** Whether the entry comes from an unedited export, in which a key without `claims` has none. */
+  readonly isUnedited?: boolean;
   /**
    * Whether more keys will be imported. If so, this key's timers are delayed, so that they do not
    * call keys that are still missing.
@@ -117,7 +124,7 @@ export async function writeState(
   const { isOneOfMany = false, isDryRun = false, warn } = options;
   checkTarget(writing.registry, entry, options);
   const name = entityName(entry.function, entry.key);
-  const key = await checkedKey(writing, entry, leavesTimers);
+  const key = await checkedKey(writing, entry, options);
   // An expired key would come back to life if it were written without its expiry.
   if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
     return "same";
@@ -177,7 +184,7 @@ interface CheckedKey {
 async function checkedKey(
   writing: Writing,
   entry: AnyEntry,
-  leavesTimers: boolean,
+  { leavesTimers = false, skipsTtl = false, isUnedited = false }: WriteOptions,
 ): Promise<CheckedKey> {
   const { registry, platform, now } = writing;
   if ("image" in entry) {
@@ -187,7 +194,8 @@ async function checkedKey(
     return { state: wholeStateOf(rest, fieldsOf(registry, entry.function)), ...parts };
   }
   const definition = registry.find(entry.function);
-  const state = withClaims(stateOf(definition, entry, { now: now(), leavesTimers }), entry);
+  const plain = stateOf(definition, entry, { now: now(), leavesTimers, skipsTtl });
+  const state = withClaims(plain, isUnedited ? { claims: {}, ...entry } : entry);
   const tables = await importedTables(definition.shape, entry, platform);
   // An empty state deletes its key, which a version or its old claims would keep alive.
   if (Object.keys(state.fields).length + tables.length === 0)
@@ -256,7 +264,11 @@ function fieldsOf(registry: Registry, functionName: string): StateShape["fields"
 function stateOf(
   definition: RegisteredFunction,
   entry: LazyEntry,
-  { now, leavesTimers }: { readonly now: number; readonly leavesTimers: boolean },
+  {
+    now,
+    leavesTimers,
+    skipsTtl,
+  }: Required<Pick<WriteOptions, "leavesTimers" | "skipsTtl">> & { readonly now: number },
 ): WholeState {
   checkKnownNames("an entry", "property", Object.keys(entry), entryNames);
   const { state, timers = [], expiresAt, changedAt = 0 } = entry;
@@ -279,6 +291,7 @@ function stateOf(
     fields: leavesTimers ? fields : { ...fields, ...hidden },
     changedAt: Math.floor(changedAt * hybridTicksPerMs),
     about: leavesTimers ? about : [...about, timersField, expiryField],
+    skipsTtl: skipsTtl || (leavesTimers && expiryField in hidden),
   };
 }
 

@@ -31,8 +31,13 @@ export class HeldTimers {
     return this.#names.has(name);
   }
 
-  add(name: EntityName): void {
+  /** Notes that the import goes on, even if its latest key has no timers or was up to date. */
+  prolong(): void {
     this.#lastAt = this.#platform.clock.now();
+  }
+
+  add(name: EntityName): void {
+    this.prolong();
     this.#names.add(name);
     if (this.#names.size === 1) this.#lookAfter(importSilenceMs);
   }

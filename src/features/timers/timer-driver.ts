@@ -127,6 +127,11 @@ export class TimerDriver {
     this.#held.add(name);
   }
 
+  /** Keeps holding the timers of imported entities, because their import goes on. */
+  prolongHold(): void {
+    this.#held.prolong();
+  }
+
   /** Reschedules an entity's timers after a commit. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     let present = entity.timers;
