@@ -309,7 +309,7 @@ exports.layers = {
 
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */
 exports.featureUses = {
-  backup: ["timers", "events", "deploy", "search", "unique"],
+  backup: ["timers", "events", "deploy", "search", "tasks", "unique"],
   broadcast: ["watch"],
   bucket: ["backup", "deploy"],
   connectors: ["events"],

@@ -12,6 +12,8 @@ import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 import { Cluster } from "./cluster.ts";
 import { copyOut, keysOf, writeToStandardOutput } from "./copy-out.ts";
+import { EarlierRuns, type Runs } from "./earlier-runs.ts";
+import { Omissions, tellOmitted } from "./omissions.ts";
 import { PartFile } from "./part-file.ts";
 import { nameIn, type Wanted } from "./read-cluster.ts";
 import { tellLeftOut, UnfinishedKeys } from "./unfinished-keys.ts";
@@ -23,59 +25,82 @@ export const run: RunVerb = async (invocation, terminal) => {
   const cluster = await Cluster.reach(invocation);
   const functions = functionsOf(invocation);
   await warnOfUnknown(functions, cluster, terminal);
-  const unfinished = new UnfinishedKeys();
-  const wanted = { form: "values", functions, partition: 0, after: "", unfinished } as const;
-  if (path !== "-") return exportToFile(path, cluster, { invocation, terminal, wanted });
+  if (path !== "-") return exportToFile(path, cluster, invocation, terminal);
   if (options["resume"] === true)
     throw new UsageError("--resume needs a file name: it cannot resume on standard output");
+  const wanted = wantedOf(functions);
   const write = (lines: Buffer): Promise<void> => writeToStandardOutput(edited(lines, invocation));
   const keys = await copyOut({ cluster, terminal, wanted, write });
   terminal.comment(`${terminal.paint("green", "●")} ${keysOf(keys)}`);
-  terminal.comment(lacking);
-  return tellLeftOut(unfinished.leftOut, terminal);
+  return tellLacking(wanted, cluster, terminal);
 };
 
 const lacking =
   "An export has each key at another moment, and no sends, events or tasks; state backup saves one consistent state.";
 
-interface Task {
-  readonly invocation: Invocation;
-  readonly terminal: Terminal;
-  readonly wanted: Wanted & { readonly unfinished: UnfinishedKeys };
+const untold =
+  "Nodes before version 0.8.0 do not say which keys have sends, events, subscriptions or tasks.";
+const notWhole =
+  "An earlier run of this export had --functions, or left no record of its options. So keys may be missing, and --prune refuses the file. For a whole export, run it again without --resume.";
+
+interface Exporting extends Wanted {
+  readonly unfinished: UnfinishedKeys;
+  readonly omissions: Omissions;
+}
+
+function wantedOf(functions: readonly string[], earlier?: Runs): Exporting {
+  const [unfinished, omissions] = [new UnfinishedKeys(earlier), new Omissions(earlier)];
+  return { form: "values", functions, partition: 0, after: "", unfinished, omissions };
+}
+
+/** Says what the export lacks, and returns the exit code. */
+function tellLacking(wanted: Exporting, cluster: Cluster, terminal: Terminal): ExitCode {
+  terminal.comment(lacking);
+  tellOmitted(wanted.omissions.found, terminal);
+  if (cluster.hasOldNodes) terminal.caveat({ warning: untold }, untold);
+  return tellLeftOut(wanted.unfinished.leftOut, terminal);
 }
 
 async function exportToFile(
   path: string,
   cluster: Cluster,
-  { invocation, terminal, wanted }: Task,
+  invocation: Invocation,
+  terminal: Terminal,
 ): Promise<ExitCode> {
   const isResumed = invocation.options["resume"] === true;
   const { file, lastLine } = isResumed
     ? await PartFile.resume(path)
     : { file: await PartFile.create(path), lastLine: "" };
   const from = lastLine === "" ? {} : await placeBehind(lastLine, cluster);
+  const record = new EarlierRuns(path);
+  const earlier = lastLine === "" ? { hasAllFunctions: true } : await record.read();
+  const wanted = wantedOf(functionsOf(invocation), earlier);
+  const asksForAll = wanted.functions.length === 0;
+  const hasAllFunctions = asksForAll && earlier.hasAllFunctions;
   let isStopped = false;
   process.once("SIGINT", () => {
     isStopped = true;
   });
   const write = async (lines: Buffer): Promise<void> => {
     if (isStopped) throw new UsageError("stopped");
+    await record.save({ hasAllFunctions, ...wanted.unfinished.leftOut, ...wanted.omissions.found });
     await file.append(edited(lines, invocation));
   };
   try {
     const keys = await copyOut({ cluster, terminal, wanted: { ...wanted, ...from }, write });
     await file.finish();
+    await record.remove();
     const { size } = file;
     const { leftOut } = wanted.unfinished;
-    const isWhole = wanted.functions.length === 0 && leftOut.unfinished === undefined;
+    const isWhole = hasAllFunctions && leftOut.unfinished === undefined;
     await markExport(path, isWhole, terminal);
     const done = isResumed ? "added to" : "in";
     terminal.result(
-      { file: path, keys, bytes: size, ...leftOut },
+      { file: path, keys, bytes: size, ...leftOut, ...wanted.omissions.found },
       () => `${keysOf(keys)} ${done} ${path}`,
     );
-    terminal.comment(lacking);
-    const code = tellLeftOut(leftOut, terminal);
+    if (asksForAll && !hasAllFunctions) terminal.caveat({ warning: notWhole }, notWhole);
+    const code = tellLacking(wanted, cluster, terminal);
     terminal.next(["state", "import", path, "--dry-run", ...givenNode(invocation)]);
     return code;
   } catch (error) {

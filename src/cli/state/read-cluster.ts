@@ -20,6 +20,8 @@ export interface Wanted {
   readonly cut?: Cut;
   /** If given, partly written keys do not fail the read. This takes out the lines that name them. */
   readonly unfinished?: { filter(lines: Buffer): Buffer };
+  /** If given, the nodes say what the lines leave out. This takes those remarks out again. */
+  readonly omissions?: { filter(lines: Buffer): Buffer };
 }
 
 export interface Piece {
@@ -47,7 +49,9 @@ interface Reader {
 export async function* readCluster(cluster: Cluster, wanted: Wanted): AsyncGenerator<Piece> {
   const { partitionCount } = cluster;
   const readers: Reader[] = [];
-  const whole = (lines: Buffer): Buffer => wanted.unfinished?.filter(lines) ?? lines;
+  const filters = [wanted.unfinished, wanted.omissions];
+  const whole = (lines: Buffer): Buffer =>
+    filters.reduce((left, each) => each?.filter(left) ?? left, lines);
   let begunCount = wanted.partition;
   try {
     for (let partition = wanted.partition; partition < partitionCount; partition += 1) {
@@ -103,10 +107,11 @@ async function* readPartition(
   }
 }
 
-function queryOf({ form, functions, after, cut, unfinished }: Wanted): URLSearchParams {
+function queryOf({ form, functions, after, cut, unfinished, omissions }: Wanted): URLSearchParams {
   const query = new URLSearchParams({ form, after, ...(cut && { cut: cut.id }) });
   for (const name of functions) query.append("function", name);
   if (unfinished !== undefined) query.set("unfinished", "");
+  if (omissions !== undefined) query.set("omissions", "");
   return query;
 }
 

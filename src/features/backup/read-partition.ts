@@ -29,6 +29,7 @@ import { claimKeyOf, hasClaims, plainClaimsOf } from "../unique/claims.ts";
 import { checkWhole, cutEntryOf } from "./cut-entry.ts";
 import type { HeldCuts } from "./held-cuts.ts";
 import { restorableImageOf } from "./key-size.ts";
+import { omissionsOf } from "./omissions.ts";
 import type { AnyEntry, ImageEntry, LazyEntry, StateTimer } from "./state-entry.ts";
 import { exportedRows } from "./table-rows.ts";
 
@@ -46,6 +47,11 @@ export interface ReadOptions {
   readonly cut?: string | undefined;
   /** Receives the partly written keys, which are then left out. Otherwise such a key fails the read. */
   readonly skip?: (name: EntityName) => void;
+  /**
+   * Is told what an export leaves out of a key, before the batch in which the key has its place.
+   * A key may have no entry there, such as a deleted one whose sends are pending.
+   */
+  readonly omit?: ((name: EntityName, kinds: readonly string[]) => void) | undefined;
 }
 
 /** The parts of a node that `readPartition` needs. */
@@ -72,10 +78,12 @@ const commitPatienceMs = 10_000;
 export async function* readPartition(
   reading: Reading,
   partition: PartitionId,
-  { functions, after, form, cut, skip }: ReadOptions,
+  { functions, after, form, cut, skip, omit }: ReadOptions,
 ): AsyncGenerator<readonly AnyEntry[]> {
   const source =
-    cut === undefined ? await present(reading, partition, form) : frozen(reading, partition, cut);
+    cut === undefined
+      ? await present(reading, partition, { form, omit })
+      : frozen(reading, partition, cut);
   // Claim keys are made anew when their holders are written.
   const claimKeys = claimKeyOf("");
   const isWanted = (name: EntityName): boolean =>
@@ -118,7 +126,7 @@ interface Source {
 async function present(
   reading: Reading,
   partition: PartitionId,
-  form: ReadOptions["form"],
+  { form, omit }: Pick<ReadOptions, "form" | "omit">,
 ): Promise<Source> {
   await committed(reading, partition);
   return {
@@ -126,6 +134,8 @@ async function present(
     needsYjs: form === "values",
     glance: (name) => leader(reading, partition).glance(name),
     entryOf: (entity) => {
+      const kinds = omit === undefined ? [] : omissionsOf(entity, reading);
+      if (kinds.length > 0) omit!(entity.name, kinds);
       if (holdsNothing(entity)) return undefined;
       return form === "images" ? imageOf(entity) : entryOf(entity, reading);
     },

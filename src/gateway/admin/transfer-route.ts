@@ -7,6 +7,8 @@
  *          &form=images               as backups have them
  *          &cut=ID                    as they were at this cut (`backup-route.ts`), from its holder
  *          &unfinished                a partly written key is named in a line, and fails nothing
+ *          &omissions                 a line begins with `omits`, the kinds of things that it lacks;
+ *                                     a key without state then gets a line that only names it
  *          &forward                   at any node: it asks the one that leads the partition
  *          &forward=NODE              or this one
  *   POST /admin/import                writes the keys in the body, at any node
@@ -95,6 +97,7 @@ export async function exportPartition(
     form: options.get("form") === "images" ? "images" : "values",
     cut: options.get("cut") ?? undefined,
     namesUnfinished: options.has("unfinished"),
+    namesOmissions: options.has("omissions"),
   };
   const forward = options.get("forward");
   const number = partitionOf(node, partition);
