@@ -23,6 +23,15 @@ export interface Rewound extends Pick<PastView, "stranded"> {
   readonly undoAt?: number | undefined;
   /** Says that the key's unique values may not fit the state that it got. */
   readonly warning?: string;
+  /** Absent if the key has the timers, expiry, tasks and subscriptions that it had at the instant. */
+  readonly notRestored?: NotRestored;
+}
+
+interface NotRestored {
+  /** What the key had at the instant, and lacks now. */
+  readonly had: readonly string[];
+  /** What the key has now, and lacked at the instant. Absent if that could not be read. */
+  readonly has?: readonly string[];
 }
 
 /** The response of `/admin/last-change/{function}/{key}`. */
@@ -72,6 +81,23 @@ export function heldRemark(heldAt: number) {
 export function rewindWarning(name: string, at: number): string {
   return `This replaces the state of ${printable(name)} with that of ${instantText(at)}. Its timers, expiry and tasks stay, and no send is undone.`;
 }
+
+/** Says how a rewound key differs from the instant that it was rewound to. */
+export function notRestoredText({ had, has }: NotRestored): string {
+  const sentence = (start: string, all: readonly string[]): string => {
+    const more = all.length > listedMax ? `, and ${all.length - listedMax} more` : "";
+    return all.length === 0
+      ? ""
+      : ` ${start} ${printable(all.slice(0, listedMax).join(", "))}${more}.`;
+  };
+  const details =
+    has === undefined
+      ? ` The key's timers, expiry, tasks and subscriptions could not be compared.${sentence("At that time it had", had)}`
+      : sentence("The key now lacks", had) + sentence("Unlike then, it has", has);
+  return `Only the state was restored.${details}`;
+}
+
+const listedMax = 10;
 
 /** Says how far a rewind can be undone. */
 export function undoText(undoAt: number): string {

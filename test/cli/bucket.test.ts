@@ -17,6 +17,7 @@ test("an operator rewinds a key, starts and resumes a copy, and is told of a fai
   const noteOf = async (words: string, at = node): Promise<string> =>
     (JSON.parse((await run(`state get ${words}`, at)).stdout) as { note: string }).note;
   await node.process.said(/bucket {3}file:/);
+  await run("call cart/alice remind");
   const then = instantText(await add("tea"));
   await add("milk");
   assert.match((await run("status")).stdout, /newest instant +\d+ s old.*\n +kept +\S+Z to \S+Z/);
@@ -25,10 +26,13 @@ test("an operator rewinds a key, starts and resumes a copy, and is told of a fai
   const rewind = `state rewind cart/alice --to ${then}`;
   assert.match((await run(rewind.split("T")[0]!)).stderr, /--to takes a time/);
   assert.match((await run(rewind)).stderr, /replaces the state of cart\/alice.*add --yes/);
-  assert.match((await run(`${rewind} --as cart/copy`)).stdout, /^cart\/copy now has the state/);
+  const copied = await run(`${rewind} --as cart/copy`);
+  assert.match(copied.stdout, /^cart\/copy now has the state/);
+  assert.match(copied.stderr, /now lacks a timer for add every 3600000 ms/);
   assert.equal(await noteOf("cart/alice"), "milk");
   const { stderr } = await run(`${rewind} --yes`);
   assert.equal(await noteOf("cart/alice"), "tea");
+  assert.doesNotMatch(stderr, /Only the state was restored/);
   await run(`${/state rewind cart\/alice --to \S+/.exec(stderr)![0]} --yes`);
   assert.equal(await noteOf("cart/alice"), "milk");
 

@@ -15,6 +15,7 @@ const functions = `
         state.count.add(1);
         return state.count.value;
       },
+      remind: (ctx) => void ctx.schedule("add", { every: 3_600_000 }, "cake"),
     },
   });`;
 

@@ -2,6 +2,7 @@
 import { LatticeError } from "latticework";
 import {
   instantText,
+  notRestoredText,
   rewindWarning,
   strandedText,
   undoText,
@@ -16,6 +17,7 @@ import type { Terminal } from "../terminal.ts";
 import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
+import { isOldNode } from "./cluster.ts";
 import { pastOf, pathOf } from "./past.ts";
 
 interface RewindFlags {
@@ -38,6 +40,8 @@ export const run: RunVerb = async (invocation, terminal) => {
     throw new UsageError(`--as names a key of the same function, such as ${example}`);
   }
   const operator = await Operator.reach(invocation);
+  // An old node does not compare the key with the instant, so its silence means nothing.
+  const isOld = await operator.status().then(isOldNode, () => false);
   if (as === undefined && yes !== true) time = await confirmed(operator, terminal, name, time);
   const query = new URLSearchParams({ to: instantText(time), ...(as !== undefined && { as }) });
   const rewound = await operator.send<Rewound>(
@@ -52,7 +56,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     { key: written, at, undoAt },
     () => `${printable(written)} now has the state that ${source} had at ${instantText(at)}`,
   );
-  tellCaveats(terminal, rewound);
+  tellCaveats(terminal, isOld ? { notRestored: { had: [] }, ...rewound } : rewound);
   const node = givenNode(invocation);
   if (undoAt !== undefined) {
     const undo = pasteable(["state", "rewind", name, "--to", instantText(undoAt), ...node]);
@@ -61,9 +65,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next(["state", "get", written, ...node]);
 };
 
-function tellCaveats(terminal: Terminal, { stranded, warning }: Rewound): void {
+function tellCaveats(terminal: Terminal, { stranded, warning, notRestored }: Rewound): void {
   if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
   if (warning !== undefined) terminal.caveat({ warning }, warning);
+  if (notRestored !== undefined) terminal.caveat({ notRestored }, notRestoredText(notRestored));
 }
 
 /**

@@ -2,6 +2,7 @@
 import { useId, useState } from "preact/hooks";
 import {
   instantText,
+  notRestoredText,
   rewindWarning,
   strandedText,
   undoText,
@@ -89,8 +90,9 @@ function Comparison({ target: { function: functionName, key, at = "" }, now }: P
     void give({
       path: pathOf("admin", "rewind", name) + queryOf({ to: instantText(to) }),
       warning: rewindWarning(name, to),
-      done: ({ undoAt, warning }: Rewound) => {
-        const done = warning === undefined ? "Rewound." : `Rewound, but ${warning}.`;
+      done: ({ undoAt, warning, notRestored }: Rewound) => {
+        let done = warning === undefined ? "Rewound." : `Rewound, but ${warning}.`;
+        if (notRestored !== undefined) done += ` ${notRestoredText(notRestored)}`;
         return undoAt === undefined ? done : `${done} ${undoText(undoAt)}.`;
       },
     });

@@ -6,6 +6,7 @@ import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { timersFeature } from "../timers/feature.ts";
 import { adoptionOperation, adoptOperation } from "./adopt-operation.ts";
+import { attachmentsOperation, attachmentsQuery } from "./attachments.ts";
 import { stillReserved } from "./cut-entry.ts";
 import { cutOperation, HeldCuts } from "./held-cuts.ts";
 import { batchOperation, loadOperation } from "./load-rows.ts";
@@ -51,6 +52,7 @@ export const backupFeature: Feature<Backups> = (runtime) => {
     endCut: (id) => endCut(runtime, id),
     operations: {
       [adoptOperation]: adoptionOperation(runtime, staged, timers),
+      [attachmentsOperation]: attachmentsQuery(runtime),
       [restoreOperation]: restorationOperation(runtime, staged),
       [loadOperation]: batchOperation(runtime, staged),
       ...answering(cutOperation, ({ input }) => cuts.answer(input)),

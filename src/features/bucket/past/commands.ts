@@ -8,6 +8,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { versionOf } from "../../../state/envelope/code-version.ts";
 import { filledFieldsOf } from "../../../state/filled-fields.ts";
+import { notRestoredIn, type NotRestored } from "../../backup/attachments.ts";
 import { checkWhole } from "../../backup/cut-entry.ts";
 import { entryOf } from "../../backup/read-partition.ts";
 import type { LazyEntry } from "../../backup/state-entry.ts";
@@ -49,6 +50,11 @@ interface Instant {
 interface Undo {
   /** The time of an instant that holds the state which a rewind has replaced, if there is one. */
   readonly undoAt?: number;
+}
+
+interface Caveats {
+  warning?: string;
+  notRestored?: NotRestored;
 }
 
 export class BucketCommands {
@@ -111,7 +117,7 @@ export class BucketCommands {
    * @throws LatticeError as `stateAt` does; `not_found` if the key held nothing then,
    *   `already_exists` if `as` has state, or another key has taken one of its unique values
    */
-  async rewind(wanted: KeyAtTime, as?: string): Promise<Instant & Undo & { warning?: string }> {
+  async rewind(wanted: KeyAtTime, as?: string): Promise<Instant & Undo & Caveats> {
     const { functionName, key } = wanted;
     if (as !== undefined) checkKey(as);
     const { at, entity, name } = await this.#read(wanted);
@@ -126,11 +132,14 @@ export class BucketCommands {
     const isOnlyIfEmpty = as !== undefined;
     const undo = isOnlyIfEmpty ? {} : await this.#saveForUndo(wanted).catch(() => ({}));
     this.#writeCount += 1;
-    const told: { warning?: string } = {};
+    const told: Caveats = {};
     const warn = (warning: string): void => void (told.warning = warning);
     const written = writeFields(writing, target, entity, { isOnlyIfEmpty, warn });
-    if ((await written.finally(() => (this.#writeCount -= 1))) !== "later")
+    if ((await written.finally(() => (this.#writeCount -= 1))) !== "later") {
+      const notRestored = await notRestoredIn(this.#runtime, target, entity);
+      if (notRestored !== undefined) told.notRestored = notRestored;
       return { at, ...undo, ...told, ...this.#strandedIn(entity, wanted) };
+    }
     if (!isOnlyIfEmpty) throw new LatticeError("aborted", `${name} is being imported`);
     throw new LatticeError("already_exists", `${target} has state already: choose another name`);
   }
