@@ -1,6 +1,6 @@
 /**
  * A simulated disk. It outlives the processes that use it (`VirtualFolder`), and has the faults of
- * real disks: it can be slow, full, broken, missing, or lose power.
+ * real disks: it can be slow, full, broken or missing, hang, or lose power.
  *
  * A power cut preserves only what `Folder` promises, although real file systems often preserve
  * more. A random subset of a folder's unsynced changes survives. So does a random prefix of a
@@ -19,6 +19,8 @@ export class VirtualDisk {
   holder: { readonly process: VirtualNode } | undefined;
   /** The maximum duration of a simulated disk write or sync, in milliseconds. */
   callMsMax = 2;
+  /** The time that each write, sync or other change takes on top of that. Reads are not delayed. */
+  changeDelayMs = 0;
   bytesMax = Infinity;
   /** An error code to inject, such as `EROFS`. While set, every operation that it affects fails. */
   problem: string | undefined;
@@ -27,6 +29,8 @@ export class VirtualDisk {
    */
   failsNextSync = false;
   #powerCuts = 0;
+  /** While the disk hangs, the changes that wait for it. */
+  #waiting: (() => void)[] | undefined;
 
   constructor(random: Random) {
     this.random = random;
@@ -35,6 +39,27 @@ export class VirtualDisk {
   /** The number of power cuts so far. An operation in progress during a cut never completes. */
   get powerCuts(): number {
     return this.#powerCuts;
+  }
+
+  get isHanging(): boolean {
+    return this.#waiting !== undefined;
+  }
+
+  /** From now until `resume`, writes, syncs and other changes neither end nor fail. */
+  hang(): void {
+    this.#waiting ??= [];
+  }
+
+  resume(): void {
+    const waiting = this.#waiting ?? [];
+    this.#waiting = undefined;
+    for (const begin of waiting) begin();
+  }
+
+  /** Begins a change at once, or when the disk no longer hangs. */
+  whenWorking(begin: () => void): void {
+    if (this.#waiting === undefined) begin();
+    else this.#waiting.push(begin);
   }
 
   /** Simulates a power cut. The caller must also stop the processes that use the disk. */

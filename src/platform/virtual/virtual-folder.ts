@@ -166,9 +166,14 @@ export class VirtualFolder implements Folder {
     const disk = this.#disk;
     const { powerCuts } = disk;
     await new Promise<void>((resolve) => {
-      this.process.input.after(disk.random() * disk.callMsMax, () => {
-        if (disk.powerCuts === powerCuts) resolve();
-      });
+      const begin = (): void => {
+        const delayMs = disk.random() * disk.callMsMax + (isLook ? 0 : disk.changeDelayMs);
+        this.process.input.after(delayMs, () => {
+          if (disk.powerCuts === powerCuts) resolve();
+        });
+      };
+      if (isLook) begin();
+      else disk.whenWorking(begin);
     });
     this.#failCall(isLook);
     return run();
