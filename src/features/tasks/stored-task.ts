@@ -14,7 +14,7 @@
 import type { TaskError, TaskErrorCause, TaskView } from "../../definition/task-view.ts";
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
-import type { BootId, NodeId } from "../../model/ids.ts";
+import type { BootId, NodeId, ProcessId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { HybridTime } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
@@ -58,8 +58,10 @@ export interface Claim {
    * counting those whose records show that they were recorded (`acceptOnce`).
    */
   readonly reportCount: number;
-  /** How many consecutive earlier runs of the task were lost before they recorded any progress. */
+  /** How many processes have lost a claim on the task since it last recorded progress. */
   readonly lostCount: number;
+  /** Those processes. A node of version 0.7.0 ignores this list, and leaves it out of its claims. */
+  readonly lostBy?: readonly ProcessId[];
 }
 
 /** The conditions on which a suspended task resumes. */

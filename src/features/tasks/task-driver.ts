@@ -20,6 +20,7 @@ import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { ClaimWatch } from "./claim-watch.ts";
 import { canCall, codeOf } from "./context.ts";
 import { onEndFailure, type KeptError } from "./handler-errors.ts";
+import { lossesAfter, lostClaimsMax } from "./lost-claims.ts";
 import { reportLostTasks, seenTasksOf, type SeenTask } from "./lost-tasks.ts";
 import {
   heartbeatMs,
@@ -37,11 +38,6 @@ import { readingPace } from "./takeover-scan.ts";
 import type { TaskTroubles } from "./task-troubles.ts";
 import { endOf, type TaskTurns } from "./task-turns.ts";
 
-/**
- * A task fails after this many consecutive runs were lost without recording anything, because it
- * may be crashing its nodes.
- */
-const lostClaimsMax = 10;
 /** How many claims, calls and ends of tasks a node has under way, not counting stalled ones. */
 const actionsMax = 256;
 
@@ -503,14 +499,14 @@ export class TaskDriver {
     const start = await this.#turns.change(entity, token, (task) => {
       const before = task?.get("claim");
       if (task === undefined || task.isEnding || before?.id !== lost) return undefined;
-      const lostCount = before === undefined ? 0 : before.lostCount + 1;
-      if (lostCount >= lostClaimsMax) {
-        const message = `task ${task.start.name}: its node was lost ${lostCount} times in a row before it recorded anything`;
+      const losses = lossesAfter(before);
+      if (losses.lostCount >= lostClaimsMax) {
+        const message = `task ${task.start.name}: its node was lost ${losses.lostCount} times in a row before it recorded anything`;
         task.end({ state: "failed", error: { code: "aborted", message }, failure: { steps: [] } });
         return undefined;
       }
       const run = this.#runs.prepare({ entity, token, claim: id }, task);
-      task.set("claim", { id, node, boot, reportCount: 0, lostCount });
+      task.set("claim", { id, node, boot, reportCount: 0, ...losses });
       task.set("wake", undefined);
       task.set("obstacle", undefined);
       return run;

@@ -44,12 +44,17 @@ function functionsWith(work: Work, onAdd: (input: unknown) => void = () => undef
   return { job };
 }
 
-/** Starts nodes with disks and one partition. */
-async function stage(functions: ReturnType<typeof functionsWith>, ids = ["a", "b", "c"], seed = 1) {
+/** Starts nodes with one partition, by default with disks. */
+async function stage(
+  functions: ReturnType<typeof functionsWith>,
+  ids = ["a", "b", "c"],
+  seed = 1,
+  hasDisks = true,
+) {
   const logged: string[] = [];
   const note = (message: string): void => void logged.push(message);
   const logger: Logger = { ...silentLogger, info: note, warn: note, child: () => logger };
-  const options = { functions, seed, hasDisks: true, partitionCount: 1, logger: () => logger };
+  const options = { functions, seed, hasDisks, partitionCount: 1, logger: () => logger };
   const cluster = await SimulatedCluster.create(options);
   const { time } = cluster;
   const start = (id: string) =>
@@ -206,6 +211,17 @@ describe("a task that is claimed with its start", () => {
     await s.time.settled(s.job().start());
     s.cluster.crash(s.primary().identity.id);
     await s.time.sleep(heartbeatMs / 2);
+    assert.deepEqual(await s.counts(), [1, 1, 0]);
+  });
+
+  it("does not fail because a slow network confirms none of its later claims in time", async () => {
+    const s = await stage(functionsWith(stepAndCall), undefined, 1, false);
+    await s.time.settled(s.job().start());
+    s.cluster.network.paths.setAllLinks({ delayMs: () => 1_200, bytesPerMs: 1_000_000 });
+    s.cluster.crash(s.primary().identity.id);
+    await s.time.sleep(300_000);
+    s.cluster.network.heal();
+    await s.time.sleep(30_000);
     assert.deepEqual(await s.counts(), [1, 1, 0]);
   });
 
