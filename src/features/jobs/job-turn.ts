@@ -24,7 +24,7 @@ export interface AdmittedJob extends Omit<Required<Job>, "input"> {
 
 export type KeyOutcome = "changed" | "unchanged" | { readonly error: string };
 
-/** @throws LatticeError `unavailable` if the key's partition has moved or lost its majority */
+/** @throws LatticeError `unavailable` if the key's partition has moved, or its majority is lost or slow */
 export async function runTurn(
   runtime: Runtime,
   job: AdmittedJob,
@@ -48,12 +48,23 @@ export async function runTurn(
     if (outcome.type === "ok") return outcome.fromDedupe ? "unchanged" : "changed";
     if (!isLed() || outcome.type !== "failed" || outcome.error.code === "not_owner")
       throw new LatticeError("unavailable", `${self} no longer leads ${address.name}`);
-    const { retryable, indeterminate, retryAfterMs = 0, message } = outcome.error;
+    const { retryable, indeterminate, retryAfterMs = 0 } = outcome.error;
     const delayMs = retryAfterMs + fullJitterMs(callBackOff, attempt, platform.random);
     if (!(retryable || indeterminate) || platform.clock.now() + delayMs > untilAt)
-      return { error: turns.meter.failures.thrownFor(outcome.error) ?? message };
+      return failureOf(runtime, outcome.error);
     await pause(scheduler, delayMs);
   }
+}
+
+/**
+ * Returns the outcome of a key that is not tried again.
+ * @throws LatticeError `unavailable` if only its copies or disks were late, so that the step is repeated
+ */
+function failureOf({ turns }: Runtime, error: LatticeError): KeyOutcome {
+  // What a handler has thrown has a cause.
+  if (error.code === "indeterminate" && error.cause === undefined)
+    throw new LatticeError("unavailable", error.message);
+  return { error: turns.meter.failures.thrownFor(error) ?? error.message };
 }
 
 function metadataOf(runtime: Runtime, job: AdmittedJob, key: string): CallMetadata {

@@ -52,7 +52,13 @@ const withRows = defineFunction({
   handlers: {},
   queries: { count: (ctx) => ctx.state.rows.get(0) ?? 0 },
 });
-const functions = { item, tally };
+const saved = defineFunction({
+  acks: "durable",
+  state: { count: crdt.counter() },
+  handlers: { add: (ctx) => ctx.state.count.add(1) },
+  queries: { count: (ctx) => ctx.state.count.value },
+});
+const functions = { item, tally, saved };
 const keys = Array.from({ length: 100 }, (_, n) => `k${n}`);
 const plainStep = {
   action: "migrate",
@@ -126,6 +132,19 @@ test("a handler and its calls take effect once, though a node dies and the job s
     assert.equal((await run(job)).failed, 0);
     assert.deepEqual([await counts(), await count()], [[2], 100]);
   }
+});
+
+test("a key does not count as failed because the disk is slow", async () => {
+  const { cluster, time, run, list, client } = await stage(["a"], { hasDisks: true });
+  const job = { action: "call", handler: "add", functionName: "saved" } as const;
+  await time.settled(client.get("saved", "one").add());
+  await list(job);
+  cluster.disks.get("a")!.changeDelayMs = 8_000;
+  await assert.rejects(run(job), { code: "unavailable" });
+  cluster.disks.get("a")!.changeDelayMs = 0;
+  await time.sleep(20_000);
+  assert.equal((await run(job)).failed, 0);
+  assert.equal(await time.settled(client.get("saved", "one").count()), 2);
 });
 
 test("a handler runs on the keys that existed at the start, whatever has happened since", async () => {
