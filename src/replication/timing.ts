@@ -10,6 +10,8 @@ export const timing = {
    * indeterminate.
    */
   standstillMs: 2000,
+  /** A disk that has work and syncs nothing for this long counts as failing, until it syncs again. */
+  diskHangsMs: 20_000,
   /** How long a candidate's first election attempt lasts. Jitter makes it up to twice as long. */
   attemptMs: 500,
   /**

@@ -13,6 +13,7 @@ import type { Confirmed, CopyStanding, Confirmation, Store } from "../turns/port
 import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
 import type { Clock } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
+import type { Waiter } from "../../replication/primary/waiters.ts";
 import { timing } from "../../replication/timing.ts";
 import { StateCommit } from "../../state/commit.ts";
 import { Entity } from "../../state/entity.ts";
@@ -136,7 +137,7 @@ export class EntityStore implements Store {
   #append(address: EntityAddress, commit: Commit, acks: Acks, turn: Confirmed): void {
     this.#partitions.intake.charge(deltaBytesOf(commit));
     const now = this.#clock.now();
-    const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
+    const waiter = waiterOf(turn, acks, now);
     const hasSends = this.#hasDisk && sendsCalls(commit);
     const effects = this.#replica(address).commit(commit, waiter, now, hasSends);
     this.#partitions.perform(address.partition, effects);
@@ -156,7 +157,7 @@ export class EntityStore implements Store {
       return;
     }
     const now = this.#clock.now();
-    const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
+    const waiter = waiterOf(turn, acks, now);
     this.#partitions.perform(address.partition, this.#replica(address).confirm(waiter, now));
   }
 
@@ -259,4 +260,13 @@ function needsMajority({ name }: EntityAddress): LatticeError {
     "unavailable",
     `${name} has an unconfirmed change, such as a transaction, that only a majority of its owners can decide: try again later`,
   );
+}
+
+/**
+ * A caller hears soon that its call is not confirmed. Background work would only try again, and on slow
+ * disks each attempt would time out in turn. So it waits for as long as they count as working.
+ */
+function waiterOf(token: Confirmed, acks: Acks, now: number): Waiter {
+  const isPatient = acks === "durable" && token.isUnattended === true;
+  return { acks, token, deadlineAt: now + (isPatient ? timing.diskHangsMs : timing.standstillMs) };
 }

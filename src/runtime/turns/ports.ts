@@ -102,6 +102,8 @@ export interface CopyStanding {
 
 /** A listener for the outcome of replicating an entity's state. */
 export interface Confirmed {
+  /** Whether no caller waits for the outcome, so that it may wait long for slow disks. */
+  readonly isUnattended?: boolean;
   /** Called once, when enough copies hold the state or the outcome is unknown. */
   confirmed(confirmation: Confirmation): void;
 }

@@ -27,7 +27,7 @@ import type { Work } from "../context/work-name.ts";
 import type { Opening } from "../context/journal/step.ts";
 import type { Ask, Confirmed, CopyStanding, Confirmation, Finding, Probe } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
-import type { SubmittedTurn, TurnRequest } from "./turn-request.ts";
+import { isUnattended, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
 import type { Lock, TransactionPart } from "./transaction-part.ts";
 
@@ -226,6 +226,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
    */
   get isOwn(): boolean {
     return this.operation.isInternal || this.request.trigger !== undefined;
+  }
+
+  get isUnattended(): boolean {
+    return isUnattended(this.request);
   }
 
   /** Whether the call is deduplicated, so that retries cannot take effect twice. */
