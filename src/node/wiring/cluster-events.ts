@@ -48,6 +48,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.detours.look();
       parts.upgrade.look();
       parts.clients.tellTime();
+      parts.foundation.disk?.look();
       parts.partitions.intake.look();
       parts.partitions.checkpoints.look();
       forgetPeers(parts);

@@ -11,10 +11,11 @@ import { pause } from "../../platform/pause.ts";
 import type { Timer } from "../../platform/platform.ts";
 import type { Journal } from "../../replication/copy/journal.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
+import { timing } from "../../replication/timing.ts";
 import type { Entity } from "../../state/entity.ts";
 import { CacheFiles, type CacheOptions } from "../../storage/cache-files.ts";
 import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
-import { isFull } from "../../storage/failure.ts";
+import { isFull, storageFailure } from "../../storage/failure.ts";
 import { discardLog, setLogAside } from "../../storage/log-folders.ts";
 import { ofNode } from "../../storage/records.ts";
 import { stagesOf, stepDemandedAt } from "../cluster/format-stage.ts";
@@ -56,7 +57,7 @@ export interface DiskEvents {
   evictionsLost(partition: PartitionId): void;
   /** Called if a cold key cannot be read. The node must stop at once. */
   unreadable(error: LatticeError): void;
-  /** Called with the error when the disk fails, and with `undefined` when it recovers. */
+  /** Called with the error when the disk fails or hangs, and with `undefined` when it recovers. */
   changed(failure: LatticeError | undefined): void;
 }
 
@@ -92,6 +93,8 @@ export class NodeDisk {
   #ownerMark = 0;
   /** The latest disk failure. It is cleared once a new log has replaced the failed one. */
   #failure: LatticeError | undefined;
+  /** For how many calls of `look` in a row records have waited without any sync. */
+  #stalledLookCount = 0;
   #isTelling = false;
   #restartTimer: Timer | undefined;
   #imageTimer: Timer | undefined;
@@ -238,7 +241,22 @@ export class NodeDisk {
   }
 
   get isWritable(): boolean {
-    return this.failure === undefined && !this.#isClosed && this.#events !== undefined;
+    const isSound = this.failure === undefined && !this.#hangs;
+    return isSound && !this.#isClosed && this.#events !== undefined;
+  }
+
+  get #hangs(): boolean {
+    return this.#stalledLookCount >= timing.diskHangsMs / 1_000;
+  }
+
+  /**
+   * Is called every second, and reports a disk that hangs as failing, so that nobody waits for it.
+   * The log is kept, and goes on where it stopped. Counting calls leaves out the pauses of the process.
+   */
+  look(): void {
+    if (!this.isWritable || this.#syncedMark >= this.#log.lastMark) return;
+    this.#stalledLookCount += 1;
+    if (this.#hangs) this.#events!.changed(storageFailure(this.path, { code: "ETIMEDOUT" }));
   }
 
   /** Whether keys can be evicted now, which needs `coldKeys` and a disk that works. */
@@ -406,7 +424,10 @@ export class NodeDisk {
     this.#syncedMark = mark;
     // The segments with the old places may be deleted as soon as this method returns.
     this.#places.settle(mark);
+    const hasHung = this.#hangs;
+    this.#stalledLookCount = 0;
     if (this.#failure !== undefined) this.#recovered();
+    else if (hasHung) this.#events?.changed(undefined);
     this.#tell();
     if (this.#imageTimer === undefined) this.#writeImages();
   }
