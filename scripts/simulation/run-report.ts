@@ -34,6 +34,8 @@ const entitiesMin = 20;
 /** A run lasts at least so long. */
 export const virtualMsMin = 60_000;
 const faultsMin = 3;
+/** Faults that come alone last so long that a run has room for few. */
+const loneFaultsMin = 2;
 
 export function reportOf(run: {
   readonly scenario: Scenario;
@@ -61,7 +63,7 @@ export function reportOf(run: {
       (workload?.calls.length ?? 0) >= callsMin &&
       called.size >= entitiesMin &&
       time.now >= virtualMsMin &&
-      (faults?.count ?? 0) >= faultsMin,
+      (faults?.count ?? 0) >= (scenario.hasLoneFaults ? loneFaultsMin : faultsMin),
     faults: Object.fromEntries(faults?.counts ?? []),
     calls: callTotals(workload),
     mechanisms: {

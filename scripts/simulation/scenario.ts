@@ -33,7 +33,18 @@ const commonFaults = [
 ] as const;
 /** Of nodes that are only busy. */
 const busyFaults = ["stalled-majority", "throttle"] as const;
-export const faultKinds = [...commonFaults, ...diskFaults, ...busyFaults, "wedge"] as const;
+/** Of links and of disks that half work. */
+const halfLinkFaults = ["large-frames", "silent-client", "silent-link", "slow-link"] as const;
+const halfDiskFaults = ["hanging-disk", "slow-disk"] as const;
+const halfFaults = [...halfLinkFaults, ...halfDiskFaults] as const;
+export type HalfFaultKind = (typeof halfFaults)[number];
+export const faultKinds = [
+  ...commonFaults,
+  ...diskFaults,
+  ...busyFaults,
+  ...halfFaults,
+  "wedge",
+] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
 export const operations = ["put", "tag", "send", "ask", "linger", "decline", "seen"] as const;
@@ -143,6 +154,11 @@ export interface Scenario {
   readonly faultEveryMs: number;
   /** Faults are few and last long, to find errors that need time without changes. */
   readonly isPatient: boolean;
+  /**
+   * Parts only half work, one at a time and for long, in a cluster that has recovered. Nothing else
+   * excuses a failure then, so the cluster is judged while the fault lasts.
+   */
+  readonly hasLoneFaults: boolean;
   /** Median one-way delay of the usual network. */
   readonly latencyMs: number;
   /**
@@ -211,6 +227,9 @@ const standingShare = 0.05;
 const movingShare = 0.04;
 const busyShare = 0.08;
 const wedgeShare = 0.025;
+const loneShare = 0.07;
+/** The share of the runs in which parts half work amid all other faults. */
+const halfWorkingShare = 0.05;
 const diskShare = 0.35;
 const bucketShare = 0.2;
 const transferShare = 0.4;
@@ -257,7 +276,7 @@ const onlyWedges: Partial<Scenario> = {
 
 export function scenarioOf(seed: number): Scenario {
   const random = seededRandom(seed, "bucket scenario");
-  const scenario = withStalledWatches(drawCluster(seed));
+  const scenario = withHalfFaults(withStalledWatches(drawCluster(seed)));
   return random() < bucketShare ? withBucket(scenario, random) : withSearches(scenario);
 }
 
@@ -274,6 +293,38 @@ function withStalledWatches(scenario: Scenario): Scenario {
   const { watchedCallCount, nodeCount, faults } = scenario;
   if (watchedCallCount === 0 || !isPossible("pause", nodeCount)) return scenario;
   return { ...scenario, faults: [...faults, "pause"] };
+}
+
+function withHalfFaults(scenario: Scenario): Scenario {
+  const { seed, faults, hasDisks } = scenario;
+  const random = seededRandom(seed, "judged trouble");
+  if (random() < loneShare) return withLoneFaults(scenario, random);
+  if (seededRandom(seed, "mixed share")() >= halfWorkingShare) return scenario;
+  return { ...scenario, faults: [...faults, ...(hasDisks ? halfFaults : halfLinkFaults)] };
+}
+
+function withLoneFaults(drawn: Scenario, random: Random): Scenario {
+  const scenario = random() < 0.4 ? withDisks(drawn) : drawn;
+  return {
+    ...scenario,
+    hasLoneFaults: true,
+    nodeCount: random() < 0.6 ? 3 : 4 + randomBelow(random, 2),
+    replicas: 3,
+    partitionCount: 4,
+    faults: scenario.hasDisks
+      ? [...halfFaults, ...halfDiskFaults]
+      : [...halfLinkFaults, "large-frames"],
+    faultEveryMs: 1_000,
+    durationMs: 130_000,
+    lostShare: 0,
+    taskCount: 16,
+    // A send is rightly given up once its window has passed.
+    buggify: { ...scenario.buggify, deliveryWindowMs: undefined },
+  };
+}
+
+export function isHalfFault(kind: FaultKind): kind is HalfFaultKind {
+  return halfFaults.some((half) => half === kind);
 }
 
 function withBucket(scenario: Scenario, random: Random): Scenario {
@@ -401,6 +452,7 @@ function drawScenario(seed: number): Scenario {
       ...drawForgetting(seededRandom(seed, "watermarks")),
     },
     lostShare: random() < 0.85 ? 0 : random() * 0.1,
+    hasLoneFaults: false,
     hasDisks: false,
     coldKeys: false,
     segmentBytes: undefined,

@@ -43,6 +43,8 @@ import { judgeMotion } from "./judges/motion-judge.ts";
 import { SearchCalls } from "./workload/search-calls.ts";
 import { stockFunctions } from "./workload/stock-functions.ts";
 import { StockReleases } from "./workload/stock-releases.ts";
+import { probedFunctions, ServiceWatch } from "./judges/service-watch.ts";
+import { judgeSlowness } from "./judges/slowness-judge.ts";
 import { SessionCalls } from "./workload/session-calls.ts";
 import type { History } from "./history.ts";
 import { Violations, type Violation } from "./judges/invariants.ts";
@@ -202,6 +204,7 @@ class Simulation {
       ...(scenario.deployCount > 0 && shopFunctions(1)),
       ...(scenario.searchCount > 0 && stockFunctions("plain")),
       ...((scenario.bucket ?? scenario.loss) && { series }),
+      ...(scenario.hasLoneFaults && probedFunctions),
       ...tasks.functions,
       ...unique.functions,
       ...renewals.functions,
@@ -245,6 +248,8 @@ class Simulation {
       const sessions = new SessionCalls(this.#cluster, this.#scenario, workload);
       this.#relays = new RelayCalls(this.#cluster, this.#scenario, workload);
       this.#leases = new LeaseCalls(this.#cluster, this.#scenario, workload);
+      const { client } = workload.protectedClient;
+      const service = new ServiceWatch(this.#cluster, client, this.#violations);
       const faults = new Faults({
         cluster: this.#cluster,
         scenario: this.#scenario,
@@ -263,6 +268,7 @@ class Simulation {
           this.#transfers.ambush(withinMs);
         },
         resumed: sessions.readInside,
+        beganAlone: (fault) => service.watch(fault),
       });
       const observer = new Observer(this.#cluster, faults, this.#violations, {
         verdicts: this.#records.verdicts,
@@ -294,7 +300,7 @@ class Simulation {
           scenario: this.#scenario,
           violations: this.#violations,
           releases: this.#releases,
-          client: workload.protectedClient.client,
+          client,
           faults,
           observer,
         });
@@ -429,6 +435,8 @@ class Simulation {
     if (motion !== undefined) judgeMotion(motion, history, this.#violations);
     const isCalm = this.#scenario.lostShare === 0 && this.#scenario.faults.every(isPlannedMove);
     judgeTasks(tasks, { ...history, isCalm }, this.#violations);
+    if (this.#scenario.hasLoneFaults)
+      judgeSlowness(this.#cluster.running(), tasks, this.#violations);
     this.#transactions.judge((name) => this.#committed(name), history);
     judgeTransfers(this.#transfers.records, this.#cluster.running(), history, this.#violations);
     this.#tables.judge(history);

@@ -14,16 +14,15 @@ import type { Entity } from "../state/entity.ts";
 
 /** Returns the first reason why a cluster is not idle. `nodes` must be all of its running nodes. */
 export function whyBusy(nodes: readonly LatticeNode[]): string | undefined {
+  return whyUnsettled(nodes) ?? callsUnderWay(nodes.map((node) => node.parts));
+}
+
+/** Like `whyBusy`, but judges only the members and the partitions, and not the calls. */
+export function whyUnsettled(nodes: readonly LatticeNode[]): string | undefined {
   const parts = nodes.map((node) => node.parts);
   const first = parts[0];
   if (first === undefined) return "no node runs";
-  return (
-    nodeAlone(parts) ??
-    viewsDiffer(parts) ??
-    tablesDiffer(parts) ??
-    partitionsAtWork(parts) ??
-    callsUnderWay(parts)
-  );
+  return nodeAlone(parts) ?? viewsDiffer(parts) ?? tablesDiffer(parts) ?? partitionsAtWork(parts);
 }
 
 /**

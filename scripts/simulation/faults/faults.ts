@@ -11,10 +11,11 @@ import type {
 } from "../../../src/testing/simulated-cluster.ts";
 import { Ambush, type AmbushOptions } from "./ambush.ts";
 import { FaultLedger } from "./fault-ledger.ts";
+import { HalfFaults, type HalfFault } from "./half-faults.ts";
 import { Health } from "./health.ts";
 import type { LossyTime } from "../history.ts";
 import { NetworkFaults } from "./network-faults.ts";
-import type { FaultKind, Scenario } from "../scenario.ts";
+import { isHalfFault, type FaultKind, type HalfFaultKind, type Scenario } from "../scenario.ts";
 
 /** More nodes than the scenario began with, at most. */
 const joinedMax = 3;
@@ -28,6 +29,8 @@ const stormCutMs = 6_000;
 /** Calls right before a power cut, and for how long they go on. */
 const lastCalls = { count: 12, withinMs: 150 };
 const slowDiskMs = 200;
+/** The least time between the end of a lone fault and the beginning of the next. */
+const lonePauseMs = 3_000;
 
 export interface FaultsOptions {
   readonly cluster: SimulatedCluster;
@@ -40,6 +43,8 @@ export interface FaultsOptions {
   readonly call: AmbushOptions["call"];
   /** A node goes on after a stall, and has read nothing yet of what happened meanwhile. */
   readonly resumed: (id: NodeId) => void;
+  /** Told when a part begins to half work, if nothing else is at fault. */
+  readonly beganAlone: (fault: HalfFault) => void;
 }
 
 export class Faults {
@@ -54,6 +59,10 @@ export class Faults {
   #isStormy = false;
   #isSupervising = true;
   readonly #resumed: FaultsOptions["resumed"];
+  /** The latest fault of a run whose faults come alone. */
+  #lone: HalfFault | undefined;
+  readonly #beganAlone: FaultsOptions["beganAlone"];
+  readonly #half: HalfFaults;
   readonly #cluster: SimulatedCluster;
   readonly #scenario: Scenario;
   readonly #ledger: FaultLedger;
@@ -70,10 +79,12 @@ export class Faults {
   constructor(options: FaultsOptions) {
     const { cluster, scenario, clients, note, entities, call } = options;
     this.#resumed = options.resumed;
+    this.#beganAlone = options.beganAlone;
     this.#cluster = cluster;
     this.#scenario = scenario;
     this.#ledger = new FaultLedger(cluster, scenario.isPatient, note);
     this.#network = new NetworkFaults(this.#ledger, clients);
+    this.#half = new HalfFaults(this.#ledger, clients, scenario.hasLoneFaults);
     this.#health = new Health(cluster);
     this.#ambush = {
       ledger: this.#ledger,
@@ -179,6 +190,7 @@ export class Faults {
 
   /** False when it is not possible now. */
   #begin(kind: FaultKind): boolean {
+    if (isHalfFault(kind)) return this.#beginHalf(kind);
     switch (kind) {
       case "delay":
         return this.#network.delay();
@@ -229,6 +241,16 @@ export class Faults {
       case "failed-sync":
         return this.#failSync();
     }
+  }
+
+  #beginHalf(kind: HalfFaultKind): boolean {
+    if (!this.#scenario.hasLoneFaults) return this.#half.begin(kind) !== undefined;
+    const { now, changedAt } = this.#ledger;
+    const isQuiet = this.#lone?.isOver !== false && now - changedAt > lonePauseMs;
+    if (!isQuiet || !this.#health.isSettled()) return false;
+    this.#lone = this.#half.begin(kind);
+    if (this.#lone !== undefined) this.#beganAlone(this.#lone);
+    return this.#lone !== undefined;
   }
 
   #crash(): boolean {

@@ -8,6 +8,7 @@ import { compareTerms, sameTerm } from "../../../src/model/term.ts";
 import type { Replica } from "../../../src/replication/replica.ts";
 import type { Entity } from "../../../src/state/entity.ts";
 import type { Life, SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { whyUnsettled } from "../../../src/testing/why-busy.ts";
 
 export class Health {
   readonly #cluster: SimulatedCluster;
@@ -33,6 +34,11 @@ export class Health {
   isPerfect(): boolean {
     for (let p = 0; p < this.#cluster.partitionCount; p++) if (!this.#isHealthy(p)) return false;
     return true;
+  }
+
+  /** Whether all nodes agree on the members, and no partition has a reason to move. */
+  isSettled(): boolean {
+    return whyUnsettled(this.#cluster.running()) === undefined && this.isPerfect();
   }
 
   /** Whether this process may die without anything acknowledged being lost. */

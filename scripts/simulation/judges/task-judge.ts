@@ -30,6 +30,8 @@ export interface TaskRecord {
   readonly runs: readonly StepRun[];
   /** How often each has happened, such as "t1 ended". */
   readonly effects: ReadonlyMap<string, number>;
+  /** Describes each failure of a task that none of its steps asked for. */
+  readonly givenUp: readonly string[];
 }
 
 /** @param isCalm nodes have only joined and left */

@@ -39,6 +39,7 @@ export class TaskCalls {
   readonly #random;
   readonly #started: StartedTask[] = [];
   readonly #runs: StepRun[] = [];
+  readonly #givenUp: string[] = [];
   readonly #errand = this.#define();
   #cluster!: SimulatedCluster;
 
@@ -72,7 +73,7 @@ export class TaskCalls {
     const reads = [...used].map((key) => this.#handle(who, key, { timeoutMs: readLimitMs }).look());
     const looks = await this.#cluster.time.settled(Promise.all(reads));
     const effects = new Map(looks.flatMap((look) => Object.entries(look)));
-    return { started: this.#started, runs: this.#runs, effects };
+    return { started: this.#started, runs: this.#runs, effects, givenUp: this.#givenUp };
   }
 
   async #start(who: SimulatedClient, id: string): Promise<void> {
@@ -169,8 +170,10 @@ export class TaskCalls {
           const isRetried = ctx.retryTask(id);
           ctx.state.effects.at(`${id} ${isRetried ? "retried" : "not kept"}`).add(1);
         },
-        end(ctx, { id, status, result }: TaskEnd<number>): void {
+        end: (ctx, { id, status, result, error }: TaskEnd<number>): void => {
           const { effects } = ctx.state;
+          if (status === "failed" && error.code !== "failed_precondition")
+            this.#givenUp.push(`${id}, ${error.code}: ${error.message}`);
           if (status === "failed") ctx.schedule("retry", { inMs: retryDelayMs }, id);
           effects.at(`${id} ended`).add(1);
           effects.at(`${id} ${status}`).add(1);
