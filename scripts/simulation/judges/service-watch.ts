@@ -6,6 +6,7 @@ import type { Client } from "../../../src/client/client.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { LatticeError } from "../../../src/model/error.ts";
+import { sameTerm } from "../../../src/model/term.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { HalfFault } from "../faults/half-faults.ts";
@@ -98,29 +99,25 @@ export class ServiceWatch {
     }
   }
 
+  /** Only the preferred primaries are judged, because any other hands its partition back in time. */
   async #watchPrimaries(fault: HalfFault): Promise<void> {
-    const before = this.#terms();
-    while (!fault.isOver) {
-      const terms = this.#terms();
-      this.#violations.check("M4", terms === before, () => {
+    const leaders = this.#cluster.running().flatMap(({ identity: { id }, parts }) =>
+      [...parts.partitions.held()]
+        .filter(([partition]) => parts.routes.ownersOf(partition)[0] === id)
+        .filter(([, { serving }]) => serving === "primary")
+        .map(([partition, replica]) => ({ id, partition, replica, term: replica.term })),
+    );
+    while (!fault.isOver && leaders.length > 0) {
+      const lost = leaders.find(
+        ({ replica, term }) => replica.serving !== "primary" || !sameTerm(replica.term, term),
+      );
+      this.#violations.check("M4", lost === undefined, () => {
         const at = this.#cluster.time.now.toFixed(0);
-        return `${fault.what}: at ${at}, the primaries are ${terms}, and were ${before}`;
+        return `${fault.what}: by ${at}, ${lost!.id} has lost partition ${lost!.partition}`;
       });
-      if (terms !== before) return;
+      if (lost !== undefined) return;
       await this.#pause();
     }
-  }
-
-  /** Names each partition's primary and its term. */
-  #terms(): string {
-    const terms = this.#cluster
-      .running()
-      .flatMap(({ parts }) =>
-        [...parts.partitions.held()]
-          .filter(([, { serving }]) => serving === "primary")
-          .map(([partition, { term }]) => `${partition}: ${JSON.stringify(term)}`),
-      );
-    return terms.sort().join(", ");
   }
 
   #keyIn(functionName: string, partition: number, prefix = ""): string {
