@@ -319,7 +319,7 @@ exports.featureUses = {
   expiry: ["timers", "migration"],
   "failed-sends": ["events"],
   jobs: ["migration"],
-  "lost-partitions": ["backup", "bucket", "unique"],
+  "lost-partitions": ["backup", "bucket", "deploy", "events", "unique"],
   search: ["watch", "migration", "transactions"],
   tasks: ["timers", "events", "search"],
   transactions: ["events"],

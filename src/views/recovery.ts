@@ -7,11 +7,15 @@ export interface Recovery {
   /** The time of the instant that they were loaded from. Absent if they began empty. */
   readonly savedAt?: string | undefined;
   readonly keyCount: number;
-  /** The number of loaded sends that may have arrived before, and are now listed as failed. */
+  /** The number of loaded sends and events that may have arrived before, and are now listed as failed sends. */
   readonly doubtfulSendCount: number;
   /** The number of unique values that two keys now have, and descriptions of the first few. */
   readonly duplicateCount: number;
   readonly duplicates: readonly string[];
+  /** Whether nodes of an older release have kept some subscriptions from being mended. */
+  readonly mayLackFollowers?: boolean;
+  /** The numbers of the earlier releases whose code is lost. */
+  readonly lostReleases?: readonly number[];
   /** The number of partitions that still have no owner. */
   readonly lostCount: number;
   /** The nodes that may hold those, and have not been forgotten. */
@@ -37,7 +41,16 @@ function lossesOf(recovery: Recovery): string[] {
       : `${start} The bucket had ${counted(keyCount, "key")} there, whose changes since ${savedAt} may be lost, as may keys that were created since.`,
     "What the lost changes did to other keys stays, so transactions and sends may be half done.",
   ];
-  if (savedAt !== undefined) lines.push("Timers and tasks that ran since then run again.");
+  if (savedAt === undefined)
+    lines.push(
+      "The timers, tasks and undelivered sends of those keys are lost too, and their onExpire does not run.",
+    );
+  else
+    lines.push(
+      "Timers and tasks that ran since then run again.",
+      "Keys expire at the times that were saved, so onExpire may run early or again.",
+    );
+  lines.push("Events that were on their way through those partitions may be lost.");
   if (doubtfulSendCount > 0)
     lines.push(
       `${counted(doubtfulSendCount, "send")} may have arrived already: see latticework failed.`,
@@ -45,6 +58,14 @@ function lossesOf(recovery: Recovery): string[] {
   if (duplicateCount > 0)
     lines.push(
       `${counted(duplicateCount, "unique value")} had been taken by another key since, which the log lists too: ${recovery.duplicates.join("; ")}.`,
+    );
+  if (recovery.mayLackFollowers === true)
+    lines.push(
+      "Some nodes run an older release or have no direct link, so keys may no longer hear what they follow: have them call ctx.unfollow and ctx.follow.",
+    );
+  if (recovery.lostReleases !== undefined)
+    lines.push(
+      `The running release is kept, but the code of ${counted(recovery.lostReleases.length, "earlier release")} is lost (${recovery.lostReleases.join(", ")}): instead of a rollback, deploy that code again.`,
     );
   return lines;
 }

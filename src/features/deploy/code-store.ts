@@ -14,6 +14,8 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Draft } from "../../state/draft.ts";
+import type { Entity } from "../../state/entity.ts";
+import { plainOf } from "../../state/plain.ts";
 import { isObsolete, type Bundle, type History } from "./releases.ts";
 
 export const codeFunction = "latticework.code";
@@ -22,8 +24,11 @@ const pieceBytes = 512 * 1024;
 const prefix = entityName(codeFunction, "{code}");
 export const historyName = `${prefix}history`;
 
-const shape = { history: crdt.register("[]"), piece: crdt.register<Uint8Array | null>(null) };
-type CodeDraft = Draft<typeof shape>;
+export const codeShape = {
+  history: crdt.register("[]"),
+  piece: crdt.register<Uint8Array | null>(null),
+};
+type CodeDraft = Draft<typeof codeShape>;
 
 /**
  * A compare-and-set of the release history: the expected id of the newest release, and the new
@@ -129,10 +134,18 @@ export class CodeStore {
         const operation = resolve(request);
         const acks = store.writesDisks(request.address) ? "durable" : majority(settings.replicas);
         const own = { ...operation.function.settings, acks } as const;
-        return { ...operation, function: { ...operation.function, shape, settings: own } };
+        return {
+          ...operation,
+          function: { ...operation.function, shape: codeShape, settings: own },
+        };
       },
     };
   }
+}
+
+/** Reads the history from its key, outside any turn. */
+export function historyIn(entity: Entity | undefined): History {
+  return entity === undefined ? [] : (JSON.parse(plainOf(entity, codeShape).history) as History);
 }
 
 export function pieceCountOf({ bytes }: Bundle): number {
@@ -143,6 +156,6 @@ export function pieceOf(source: Uint8Array, index: number): Uint8Array {
   return new Uint8Array(source.subarray(index * pieceBytes, (index + 1) * pieceBytes));
 }
 
-function pieceName({ id }: Bundle, index: number): EntityName {
+export function pieceName({ id }: Bundle, index: number): EntityName {
   return `${prefix}${id}/${index}`;
 }

@@ -16,7 +16,7 @@ import {
 } from "./messages.ts";
 import { Queues } from "./queues.ts";
 import { gapOf } from "./read.ts";
-import type { Recipient, Route } from "./routes.ts";
+import { gapWith, type Recipient, type Route } from "./routes.ts";
 import type { EventServices } from "./services.ts";
 import type { Window } from "./window.ts";
 
@@ -199,8 +199,4 @@ export class Delivery {
 /** Whether a key that is behind has enough room in the window to be worth a commit. */
 export function canCatchUp(target: EntityName, queues: Queues, window: Window): boolean {
   return window.admits(target, 1 / 2) && !queues.awaitsGap(target);
-}
-
-function gapWith(data: Uint8Array): StoredEvent {
-  return { type: gapEvent, data, stamp: 0, principal: "", trace: "" };
 }

@@ -40,6 +40,12 @@ export type Enrol = readonly [
 ];
 
 /**
+ * The `from` of a follower that gets every event that reaches its relay. It replaces an earlier
+ * `from`, because a source that was loaded from the bucket uses numbers again.
+ */
+export const fromTheStart = 1;
+
+/**
  * The call by which an event relay tells its source that it has no followers left. It names the
  * last `Enrol` (subscription change) that the relay applied, so that the source can ignore it if it
  * has sent a later one.

@@ -32,6 +32,7 @@ import {
 } from "./messages.ts";
 import { Queues } from "./queues.ts";
 import { gapOf, readEvents } from "./read.ts";
+import { restoreMember } from "./resubscribe.ts";
 import { reroute } from "./routes.ts";
 import type { EventServices } from "./services.ts";
 
@@ -126,6 +127,7 @@ function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
   // The relay is marked as deleted, so that it is removed once its feed is no longer needed.
   draft.delete();
   if (from === 0) removeMember(draft, turn, member);
+  else if (from === messages.fromTheStart) restoreMember(draft, turn.request.address.key, member);
   else if (feed.get(tables.members, member) === undefined) feed.set(tables.members, member, from);
   if (!feed.isEmpty(tables.members)) return;
   feed.remove(tables.source, "");

@@ -25,9 +25,7 @@ export function pump(turn: Turn, services: EventServices, catchesUp: boolean): v
   const draft = turn.draft!;
   const { feed, emitted } = draft;
   const routes = draft.isFork ? [] : routesOf(turn.request.address, services);
-  for (const { follower } of routes) {
-    if (!feed.cursors.has(follower)) feed.move(follower, { next: feed.next, after: "" });
-  }
+  for (const { follower } of routes) feed.addCursor(follower);
   if (!draft.isFork) feed.place(draft.hybridTime, limits.emittedBytesMax);
   const mustWait = draft.isFork || feed.hasUnplaced;
   for (const [index, event] of emitted.entries()) {

@@ -13,7 +13,7 @@ import { followersOf } from "./declared.ts";
 import { relayFunction, tables, type Heard, type Relayed, type Reroute } from "./messages.ts";
 import type { EventServices } from "./services.ts";
 
-type RouteServices = Pick<EventServices, "registry" | "values" | "platform">;
+export type RouteServices = Pick<EventServices, "registry" | "values" | "platform">;
 
 export interface Route {
   /** The name of the function that receives the events. */
@@ -101,6 +101,11 @@ function sourceRoute(
       return { ...direct, operation: messages.relayOperation, input };
     },
   };
+}
+
+/** Makes the event that tells a follower of those that it has missed. */
+export function gapWith(data: Uint8Array): StoredEvent {
+  return { type: gapEvent, data, stamp: 0, principal: "", trace: "" };
 }
 
 function callOf(

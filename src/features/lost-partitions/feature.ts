@@ -3,6 +3,7 @@ import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";
 import { claimsHeldIn, heldClaimsRequest } from "./lost-claims.ts";
+import { feedIdsOf, feedIdsRequest, followsIn, followsRequest } from "./lost-followers.ts";
 import { arrivalsOf, arrivalsRequest } from "./lost-sends.ts";
 import { Refounder } from "./refounder.ts";
 import { SetAside } from "./set-aside.ts";
@@ -19,6 +20,8 @@ export const lostPartitionsFeature = (runtime: Runtime, { bucket }: FeatureOptio
         answerSurvey(runtime, input, { isFounding: refounder.isFounding, hasBucket: !!archive }),
       ),
       ...answering(heldClaimsRequest, ({ input }) => claimsHeldIn(runtime, input)),
+      ...answering(followsRequest, ({ input }) => followsIn(runtime, input)),
+      ...answering(feedIdsRequest, ({ input }) => feedIdsOf(runtime, input)),
       ...answering(arrivalsRequest, ({ input }) => arrivalsOf(runtime, input)),
     },
     onPartition: (partition) => aside.look(partition),

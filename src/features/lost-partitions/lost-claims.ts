@@ -13,7 +13,7 @@ import type { Entity } from "../../state/entity.ts";
 import { claimKeyShape, point, pointerOf } from "../unique/claim-key.ts";
 import { claimKeyOf, claimsAtStake, hasClaims } from "../unique/claims.ts";
 import { request } from "../unique/requests.ts";
-import { askSurvivor } from "./ask-survivor.ts";
+import { askSurvivor, inGroups } from "./ask-survivor.ts";
 import type { Staged } from "./staged.ts";
 
 /** Asks a partition's primary for the claims of its keys whose claim keys are lost. */
@@ -25,8 +25,6 @@ interface Question {
 }
 
 type Held = readonly [id: string, holder: EntityName, name: string];
-
-const requestsAtOnce = 64;
 
 export async function claimsHeldIn(runtime: Runtime, question: Question): Promise<Held[]> {
   const { partitions } = runtime;
@@ -130,9 +128,4 @@ export class LostClaims {
       throw new LatticeError("unavailable", `${(cause as Error).message}; ${advice}`, { cause });
     }
   }
-}
-
-async function inGroups<T>(all: readonly T[], visit: (one: T) => Promise<void>): Promise<void> {
-  for (let at = 0; at < all.length; at += requestsAtOnce)
-    await Promise.all(all.slice(at, at + requestsAtOnce).map(visit));
 }

@@ -1,6 +1,6 @@
 /**
- * The sends that were pending when a lost partition was saved. Most have arrived since, and their
- * targets may have forgotten them, so delivering them again could run them twice.
+ * The sends and events that were pending when a lost partition was saved. Most have arrived since,
+ * and their targets may have forgotten them, so delivering them again could run them twice.
  */
 import { LatticeError } from "../../model/error.ts";
 import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
@@ -8,11 +8,14 @@ import { hybridTimeToMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-import { recordFailures } from "../../runtime/outbox/record-failures.ts";
+import { parkCalls, recordFailures } from "../../runtime/outbox/record-failures.ts";
 import { ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
 import { deliveryWindowMs } from "../../runtime/turns/retention.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
+import type { SendRequest } from "../../state/envelope/send.ts";
 import { freedOperation } from "../../state/housekeeping.ts";
+import * as messages from "../events/messages.ts";
+import { hasBacklog, withdrawBacklog } from "../events/withdraw.ts";
 import { askSurvivor } from "./ask-survivor.ts";
 import type { Staged } from "./staged.ts";
 
@@ -20,8 +23,23 @@ import type { Staged } from "./staged.ts";
 export const arrivalsRequest: RequestName<readonly Send[], readonly Arrival[]> = "(lost-arrivals)";
 
 type Send = readonly [target: EntityName, caller: string, number: number, sentAt: number];
-/** A `due` send can be delivered without harm: it has not run, or was refused. */
-type Arrival = "done" | "due" | "unknown";
+/**
+ * A send that is `due` has not run. It is delivered, and so is one that was `refused`, which gets the
+ * same answer again. Nodes of protocol 14 call both `due`.
+ */
+type Arrival = "done" | "due" | "refused" | "unknown";
+/** What each lost partition is loaded from. */
+type Sources = ReadonlyMap<PartitionId, unknown>;
+
+/** The calls that do no harm if they arrive twice. */
+const repeatable = new Set([
+  freedOperation,
+  messages.followOperation,
+  messages.enrolOperation,
+  messages.vacantOperation,
+]);
+/** The calls whose targets only pass an event on to other keys, which may have survived. */
+const passedOn = new Set([messages.relayOperation, messages.rerouteOperation]);
 
 const sendsAtOnce = 1_024;
 const noneSettled = { received: 0, settled: 0 };
@@ -31,7 +49,7 @@ export function arrivalsOf(runtime: Runtime, sends: readonly Send[]): Arrival[] 
   return sends.map(([target, caller, number, sentAt]) => {
     const replica = ledReplica(runtime, runtime.partitions.partitionOf(target));
     const known = replica.glance(target)?.dedupe.lookup(caller, { number, path: "" }, noneSettled);
-    if (known?.type === "hit") return known.outcome.type === "ok" ? "done" : "due";
+    if (known?.type === "hit") return known.outcome.type === "ok" ? "done" : "refused";
     if (known?.type === "forgotten") return "done";
     // A record lasts at least until its send's delivery deadline (rule H9).
     return replica.forgottenBefore < sentAt + windowMs ? "due" : "unknown";
@@ -39,52 +57,73 @@ export function arrivalsOf(runtime: Runtime, sends: readonly Send[]): Arrival[] 
 }
 
 /**
- * Removes the staged sends that have arrived, and keeps those that may have as failed sends.
- * @param sources what each lost partition is loaded from
- * @returns the number of sends whose fate is unknown
+ * Removes the staged sends that have arrived, and keeps the sends and events that may have as
+ * failed sends.
+ * @returns the number of those whose fate is unknown
  */
 export async function settleSends(
   runtime: Runtime,
   staged: Staged,
-  sources: ReadonlyMap<PartitionId, unknown>,
+  sources: Sources,
 ): Promise<number> {
   const error = new LatticeError(
     "unavailable",
     "its sender was loaded from the bucket, and it may have arrived before: check the target, then retry or discard it",
   );
+  const { partitions, routes } = runtime;
+  // A cluster that goes back to one instant as a whole has nothing to settle.
+  if (sources.size === routes.partitionCount && new Set(sources.values()).size === 1) return 0;
+  const sourceOf = (name: EntityName): unknown => sources.get(partitions.partitionOf(name));
+  // A target that is loaded from the same instant has the record if it has the effect.
+  const isUndone = (sender: EntityName, call: SendRequest): boolean =>
+    !passedOn.has(call.operation) && sourceOf(targetOf(call)) === sourceOf(sender);
   let unknownCount = 0;
-  for await (const { name, outbox } of staged.entities()) {
-    // Telling a claim key twice does no harm.
-    const entries = outbox.entries.filter(({ operation }) => operation !== freedOperation);
-    if (entries.length === 0) continue;
-    const arrivals = await askTargets(runtime, name, entries, sources);
-    const withFate = (fate: Arrival) => entries.filter((entry) => arrivals.get(entry) === fate);
+  for await (const entity of staged.entities()) {
+    const { name } = entity;
+    const entries = entity.outbox.entries.filter(({ operation }) => !repeatable.has(operation));
+    if (entries.length === 0 && !hasBacklog(entity)) continue;
+    const asked = entries.filter((entry) => !isUndone(name, entry));
+    const arrivals = await askTargets(runtime, name, asked, sources);
+    const withFate = (fate: Arrival) => asked.filter((entry) => arrivals.get(entry) === fate);
     const unknown = withFate("unknown").map((entry) => ({ entry, error }));
     unknownCount += unknown.length;
     staged.change(name, {}, (draft) => {
       draft.confirmSent(withFate("done"));
       recordFailures(draft, unknown);
     });
+    if (!hasBacklog(entity)) continue;
+    // An event in a feed has no number that its target could be asked about. But calls arrive in
+    // order, so it cannot have overtaken the last send. A target without state remembers none.
+    const lastFates = new Map(asked.map((entry) => [targetOf(entry), arrivals.get(entry)]));
+    const isDue = (call: SendRequest): boolean =>
+      isUndone(name, call) ||
+      (lastFates.get(targetOf(call)) === "due" && !runtime.registry.isStateless(call.functionName));
+    await staged.changeInSteps(name, (draft) => {
+      const { calls, isDone } = withdrawBacklog(draft, runtime, isDue);
+      parkCalls(draft, calls, error);
+      unknownCount += calls.length;
+      return isDone;
+    });
   }
   return unknownCount;
+}
+
+function targetOf({ functionName, key }: SendRequest): EntityName {
+  return entityName(functionName, key);
 }
 
 async function askTargets(
   { partitions, routes, requests }: Runtime,
   sender: EntityName,
   entries: readonly OutboxEntry[],
-  sources: ReadonlyMap<PartitionId, unknown>,
+  sources: Sources,
 ): Promise<Map<OutboxEntry, Arrival>> {
-  const targetOf = ({ functionName, key }: OutboxEntry) => entityName(functionName, key);
-  const own = sources.get(partitions.partitionOf(sender));
   const arrivals = new Map<OutboxEntry, Arrival>();
   const byNode = new Map<string, OutboxEntry[]>();
   for (const entry of entries) {
     const partition = partitions.partitionOf(targetOf(entry));
-    const source = sources.get(partition);
     const node = routes.primaryOf(partition);
-    // A target that is loaded from the same instant has the record if it has the effect.
-    if (source !== undefined) arrivals.set(entry, source === own ? "due" : "unknown");
+    if (sources.has(partition)) arrivals.set(entry, "unknown");
     else if (byNode.get(node)?.push(entry) === undefined) byNode.set(node, [entry]);
   }
   for (const all of byNode.values()) {

@@ -11,6 +11,8 @@ import { isTransient, type Archive } from "../bucket/archive.ts";
 import { dateOf } from "../bucket/format/dating.ts";
 import { loadPartitions, withWayOut } from "../bucket/starting/load.ts";
 import { LostClaims } from "./lost-claims.ts";
+import { restoreCode } from "./lost-code.ts";
+import { LostFollowers } from "./lost-followers.ts";
 import { settleSends } from "./lost-sends.ts";
 import { batchesOf, findSources, type Source } from "./sources.ts";
 import { Staged } from "./staged.ts";
@@ -162,6 +164,7 @@ export class Refounder {
     const runtime = this.#runtime;
     const outcome = this.#outcome;
     const claims = await LostClaims.find(runtime, lost);
+    const followers = await LostFollowers.find(runtime, lost);
     const bytesMax = sharesAtStart.lostPartitions * runtime.platform.heapBytesMax;
     const batches = sources ? batchesOf(sources, bytesMax) : [{ partitions: lost }];
     for (const { partitions, source } of batches as Iterable<Batch>) {
@@ -169,10 +172,14 @@ export class Refounder {
       if (source !== undefined) await loadPartitions(runtime.platform, source, partitions, staged);
       const doubtfulSendCount = source ? await settleSends(runtime, staged, sources!) : 0;
       const duplicates = await claims.mend(staged);
+      await followers.mend(staged);
+      const lostReleases = await restoreCode(runtime, staged);
       staged.open(await confirmLoss(runtime, { partitions, epoch }));
       outcome.lostCount -= partitions.length;
       outcome.refoundedCount += partitions.length;
       outcome.doubtfulSendCount += doubtfulSendCount;
+      if (followers.areIncomplete) outcome.mayLackFollowers = true;
+      if (lostReleases.length > 0) outcome.lostReleases = lostReleases;
       outcome.duplicateCount += duplicates.length;
       outcome.duplicates = [...outcome.duplicates, ...duplicates].slice(0, examplesMax);
       for (const duplicate of duplicates) runtime.platform.logger.warn(duplicate);

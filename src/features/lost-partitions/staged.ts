@@ -7,7 +7,7 @@ import { letOthersRun } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
 import type { Filling } from "../../runtime/keeper.ts";
-import { Draft } from "../../state/draft.ts";
+import { Draft, type DraftOptions } from "../../state/draft.ts";
 import { Entity } from "../../state/entity.ts";
 
 export class Staged implements Filling {
@@ -65,18 +65,51 @@ export class Staged implements Filling {
 
   /** Changes a key as a turn would, and creates it if need be. */
   change<S extends Shape>(name: EntityName, shape: S, edit: (draft: Draft<S>) => void): void {
-    const { partitions, platform, settings, store } = this.#runtime;
-    const partition = partitions.partitionOf(name);
-    const entity =
-      this.replicas[partition]!.glance(name)?.clone() ??
-      Entity.create(name, this.#newIncarnations.get(partition));
+    const entity = this.#copyOf(name);
+    const writer = termWriter(this.#runtime.platform.random);
+    if (this.#commit({ entity, shape, writer }, edit)) this.#store(entity);
+  }
+
+  /** Like `change`, in as many commits as it takes until `step` returns that it is done. */
+  async changeInSteps(name: EntityName, step: (draft: Draft) => boolean): Promise<void> {
+    const { platform, walkPacer } = this.#runtime;
+    const options = { entity: this.#copyOf(name), shape: {}, writer: termWriter(platform.random) };
+    let [isDone, hasChanged] = [false, false];
+    while (!isDone) {
+      if (walkPacer.mustWait()) await walkPacer.wait("");
+      if (this.#commit(options, (draft) => void (isDone = step(draft)))) hasChanged = true;
+    }
+    if (hasChanged) this.#store(options.entity);
+  }
+
+  find(name: EntityName): Entity | undefined {
+    return this.replicas[this.#runtime.partitions.partitionOf(name)]!.glance(name);
+  }
+
+  #copyOf(name: EntityName): Entity {
+    const partition = this.#runtime.partitions.partitionOf(name);
+    return this.find(name)?.clone() ?? Entity.create(name, this.#newIncarnations.get(partition));
+  }
+
+  /** Applies an edit to a copy of a key, and returns whether that has changed it. */
+  #commit<S extends Shape>(
+    options: Pick<DraftOptions<S>, "entity" | "shape" | "writer">,
+    edit: (draft: Draft<S>) => void,
+  ): boolean {
+    const { platform, settings, store } = this.#runtime;
+    const { entity } = options;
     const hybridTime = Math.max(store.timeAt(platform.clock.now()), entity.hybridTime + 1);
-    const draft = new Draft({ entity, shape, writer: termWriter(platform.random), hybridTime });
+    const draft = new Draft({ ...options, hybridTime });
     edit(draft);
     const commit = draft.finish(settings);
-    if (commit === undefined) return;
-    entity.apply(commit);
-    this.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
+    if (commit !== undefined) entity.apply(commit);
+    return commit !== undefined;
+  }
+
+  #store(entity: Entity): void {
+    const { name } = entity;
+    const entities = [{ name, image: entity.encodeChunked() }];
+    this.load(this.#runtime.partitions.partitionOf(name), { entities });
   }
 
   /**

@@ -303,6 +303,11 @@ export class Feed {
     this.#hasMoved = true;
   }
 
+  /** Gives a follower a cursor after the newest event, unless it has one. */
+  addCursor(follower: string): void {
+    if (!this.#cursors.has(follower)) this.move(follower, { next: this.#next, after: "" });
+  }
+
   /** Sets a follower's cursor, or removes the follower if `cursor` is `undefined`. */
   move(follower: string, cursor: FeedCursor | undefined): void {
     if (cursor === undefined) this.#cursors.delete(follower);

@@ -5,9 +5,9 @@ import type { Functions } from "../../../src/definition/function-definition.ts";
 import type { Migrate } from "../../../src/definition/migration.ts";
 import { crdt, defineFunction, type Value } from "../../../src/entry/main.ts";
 import type { Impact, Surveyed } from "../../../src/model/deploy-impact.ts";
-import { sha256 } from "../../../src/platform/node/sha256.ts";
 import { loadYjs } from "../../../src/state/yjs.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+import { codeWorld } from "./code-world.ts";
 
 const state = {
   euros: crdt.register(0),
@@ -40,18 +40,7 @@ async function start() {
   const bundles: Functions[] = [];
   const sourceOf = (functions: Functions) => Uint8Array.of(bundles.push(functions) - 1);
   cluster.settings = { functions: own, partitionCount: 16 };
-  cluster.featureOptions = () => ({
-    deploy: {
-      own,
-      sha256,
-      remembered: undefined,
-      remember: () => Promise.resolve(),
-      close: () => undefined,
-      residentBytes: () => 0,
-      probation: { begin: () => undefined, faultOf: () => undefined },
-      load: (_, [at]) => Promise.resolve(bundles[at!]!),
-    },
-  });
+  cluster.featureOptions = () => ({ deploy: codeWorld(own, ([at]) => bundles[at!]!) });
   await cluster.form(["a", "b", "c"]);
   const deploys = cluster.node("a").deploys!;
   const item = (key: number) => cluster.node("a").get<typeof own.item>("item", String(key));

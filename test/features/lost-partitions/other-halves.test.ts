@@ -5,14 +5,14 @@ import { committedEntity } from "../../../scripts/simulation/judges/committed-en
 import { claimIdOf } from "../../../src/features/unique/claims.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { intentOf } from "../../../src/state/envelope/ledger.ts";
-import { setUp, victims, type wallet } from "./site.ts";
+import { recoveries, setUp, victims, type wallet } from "./site.ts";
 
 for (const [afterMs, wasDelivered] of [
   [0, false],
   [0, true],
   [300_000, true],
 ] as const)
-  test(`a saved send that ${wasDelivered ? "has" : "has not"} arrived runs once, ${afterMs} ms later`, async () => {
+  test(`sends, from the bucket: a saved send that ${wasDelivered ? "has" : "has not"} arrived runs once, ${afterMs} ms later`, async () => {
     const bank = await setUp();
     const { time } = bank;
     const targets = [bank.keysOf("inbox", false)[0]!, bank.keysOf("inbox", true)[0]!];
@@ -39,8 +39,42 @@ for (const [afterMs, wasDelivered] of [
     bank.assertNoDefects();
   });
 
-for (const hasBucket of [true, false])
-  test(`a value stays taken although its claim key was lost, ${hasBucket ? "with" : "without"} a bucket`, async () => {
+for (const { way, hasBucket } of recoveries)
+  test(`sends, ${way}: those that wait for a lost key arrive once, and those that are lost are reported`, async () => {
+    const bank = await setUp({ hasBucket });
+    const { time } = bank;
+    const [lost, kept] = [true, false].map((isLost) => bank.keysOf("inbox", isLost)[0]!);
+    await bank.saveForTheLastTime();
+    bank.gate.isOpen = false;
+    await time.settled(bank.user(bank.keysOf("user", true)[0]!).mail(lost!));
+    bank.lose();
+    bank.gate.isOpen = true;
+    await bank.untilDead("d");
+    for (const target of [lost!, kept!])
+      await time.settled(bank.user(bank.keysOf("user", false)[0]!).mail(target));
+    assert.match(await bank.bringBack(), /sends may be half done/);
+    await time.sleep(30_000);
+    assert.equal(await time.settled(bank.inbox(lost!).count()), 1);
+    assert.equal(await time.settled(bank.inbox(kept!).count()), 1);
+    bank.assertNoDefects();
+  });
+
+for (const { way, hasBucket } of recoveries)
+  test(`claims, ${way}: a value is free if its holder was lost`, async () => {
+    const bank = await setUp({ hasBucket });
+    const values = Array.from({ length: 20 }, (_, at) => `v${at}`);
+    const claimAll = (keys: readonly string[]) =>
+      bank.time.settled(Promise.all(values.map((value, at) => bank.user(keys[at]!).name(value))));
+    await bank.saveForTheLastTime();
+    await claimAll(bank.keysOf("user", true));
+    bank.lose();
+    await bank.bringBack();
+    await claimAll(bank.keysOf("user", false));
+    bank.assertNoDefects();
+  });
+
+for (const { way, hasBucket } of recoveries)
+  test(`claims, ${way}: a value stays taken although its claim key was lost`, async () => {
     const bank = await setUp({ hasBucket });
     const values = Array.from({ length: 100 }, (_, at) => `v${at}`);
     const value = values.find((one) =>
@@ -61,7 +95,7 @@ for (const hasBucket of [true, false])
     bank.assertNoDefects();
   });
 
-test("a loaded key holds the value that it had freed, unless another has taken it", async () => {
+test("claims, from the bucket: a loaded key holds the value that it had freed, unless another has taken it", async () => {
   const bank = await setUp();
   const { time } = bank;
   const values = Array.from({ length: 20 }, (_, at) => `v${at}`);
@@ -87,29 +121,30 @@ test("a loaded key holds the value that it had freed, unless another has taken i
   bank.assertNoDefects();
 });
 
-test("no key stays locked by a transaction whose other half was lost", async () => {
-  const bank = await setUp();
-  const { time } = bank;
-  const [lost, kept] = [
-    bank.keysOf("wallet", true).slice(0, 8),
-    bank.keysOf("wallet", false).slice(0, 8),
-  ];
-  const handle = (key: string) => bank.node("a").get<typeof wallet>("wallet", key);
-  let isPaying = true;
-  const pay = async (from: string, to: string): Promise<void> => {
-    while (isPaying) await handle(from).pay(to);
-  };
-  for (const [at, key] of lost.entries())
-    (at % 2 ? pay(key, kept[at]!) : pay(kept[at]!, key)).catch(() => undefined);
-  const hasIntent = (key: string) =>
-    intentOf(committedEntity(bank.cluster.running(), `wallet/${key}`) ?? Entity.create(""));
-  const isLocked = () => kept.some((key, at) => at % 2 === 1 && hasIntent(key));
-  await time.run({ untilAt: time.now + 1_000, condition: isLocked });
-  assert.ok(isLocked());
-  bank.kill(victims);
-  isPaying = false;
-  await bank.forget();
-  await time.settled(Promise.all([...lost, ...kept].map((key) => handle(key).add(1))));
-  await bank.rest();
-  bank.assertNoDefects();
-});
+for (const { way, hasBucket } of recoveries)
+  test(`transactions, ${way}: no key stays locked by one whose other half was lost`, async () => {
+    const bank = await setUp({ hasBucket });
+    const { time } = bank;
+    const [lost, kept] = [
+      bank.keysOf("wallet", true).slice(0, 8),
+      bank.keysOf("wallet", false).slice(0, 8),
+    ];
+    const handle = (key: string) => bank.node("a").get<typeof wallet>("wallet", key);
+    let isPaying = true;
+    const pay = async (from: string, to: string): Promise<void> => {
+      while (isPaying) await handle(from).pay(to);
+    };
+    for (const [at, key] of lost.entries())
+      (at % 2 ? pay(key, kept[at]!) : pay(kept[at]!, key)).catch(() => undefined);
+    const hasIntent = (key: string) =>
+      intentOf(committedEntity(bank.cluster.running(), `wallet/${key}`) ?? Entity.create(""));
+    const isLocked = () => kept.some((key, at) => at % 2 === 1 && hasIntent(key));
+    await time.run({ untilAt: time.now + 1_000, condition: isLocked });
+    assert.ok(isLocked());
+    bank.kill(victims);
+    isPaying = false;
+    assert.match(await bank.bringBack(), /transactions and sends may be half done/);
+    await time.settled(Promise.all([...lost, ...kept].map((key) => handle(key).add(1))));
+    await bank.rest();
+    bank.assertNoDefects();
+  });

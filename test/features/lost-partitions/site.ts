@@ -6,7 +6,9 @@ import { overviewOf } from "../../../src/gateway/views/overview.ts";
 import { nodeOf } from "../../../src/model/ids.ts";
 import { ofNodes } from "../../../src/runtime/clients/access.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
+import type { SimulatedClusterOptions } from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
+import { recoveryText } from "../../../src/views/recovery.ts";
 import { names, openBank, prod } from "../bucket/bank.ts";
 
 export const ids = ["a", "b", "c", "d"];
@@ -25,7 +27,17 @@ export const wallet = defineFunction({
   },
 });
 
-export async function setUp({ hasBucket = true, hasDisks = false } = {}) {
+/** The two ways to recover, as the tests name them. */
+export const recoveries = [
+  { way: "from the bucket", hasBucket: true },
+  { way: "begun empty", hasBucket: false },
+] as const;
+
+type SiteOptions = Partial<SimulatedClusterOptions> & { readonly hasBucket?: boolean };
+
+export type Site = Awaited<ReturnType<typeof setUp>>;
+
+export async function setUp({ hasBucket = true, functions, ...options }: SiteOptions = {}) {
   const gate = { isOpen: true };
   const inbox = defineFunction({
     state: { count: crdt.counter() },
@@ -47,7 +59,10 @@ export async function setUp({ hasBucket = true, hasDisks = false } = {}) {
     },
     queries: { coins: (ctx) => ctx.state.coins.value },
   });
-  const bank = await openBank({ replicas: 2, partitionCount, hasDisks }, { inbox, user, wallet });
+  const bank = await openBank(
+    { replicas: 2, partitionCount, ...options },
+    { inbox, user, wallet, ...functions },
+  );
   const { time, cluster } = bank;
   const bucket = hasBucket ? prod : undefined;
   await bank.start(["a"], { bucket });
@@ -77,6 +92,20 @@ export async function setUp({ hasBucket = true, hasDisks = false } = {}) {
   }
   return {
     ...bank,
+    /** Lets the bucket save what has happened so far, and nothing after that. */
+    async saveForTheLastTime(): Promise<void> {
+      await time.sleep(15_000);
+      bank.bucket.isDown = true;
+    },
+    lose(): void {
+      bank.kill(victims);
+      bank.bucket.isDown = false;
+    },
+    /** Does what an operator must do after `lose`, and returns what `forget` prints. */
+    async bringBack(): Promise<string> {
+      const first = await forget();
+      return recoveryText(hasBucket ? first : await recover(true)).join("\n");
+    },
     gate,
     lost,
     lostNames,

@@ -7,9 +7,8 @@ import { mock, test } from "node:test";
 import type { Client } from "../../../src/client/client.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import type { Deployed } from "../../../src/features/deploy/deploys.ts";
-import type { CodeWorld } from "../../../src/features/deploy/running-code.ts";
-import { sha256 } from "../../../src/platform/node/sha256.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+import { codeWorld } from "../deploy/code-world.ts";
 
 const keyCount = 1_200;
 const numbers = Array.from({ length: keyCount }, (_, at) => at);
@@ -47,16 +46,7 @@ async function started(hosts = ["a", "b", "c"]) {
   });
   const start = async (host: string): Promise<void> => {
     const own = functionsOf(host, "own");
-    const deploy: CodeWorld = {
-      own,
-      sha256,
-      remembered: undefined,
-      remember: () => Promise.resolve(),
-      close: () => undefined,
-      residentBytes: () => 0,
-      probation: { begin: () => undefined, faultOf: () => undefined },
-      load: (_, source) => Promise.resolve(functionsOf(host, new TextDecoder().decode(source))),
-    };
+    const deploy = codeWorld(own, (source) => functionsOf(host, new TextDecoder().decode(source)));
     cluster.featureOptions = () => ({ deploy });
     await cluster.start(host, { functions: own, partitionCount: 16 });
   };

@@ -1,0 +1,83 @@
+/** Events that were on their way when their source, relay or recipient was lost. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setUpRooms } from "./rooms.ts";
+import { recoveries } from "./site.ts";
+
+test("events, from the bucket: those that waited in a feed are delivered, unless they may have been", async () => {
+  const site = await setUpRooms(true, 16);
+  const [caughtUp, stillStuck] = site.keysOf("ledger", false) as [string, string];
+  const ledgers = [caughtUp, stillStuck, site.keysOf("ledger", true)[0]!];
+  const shop = site.room(site.keysOf("room", true)[0]!);
+  for (const key of ledgers) site.stuck.add(key);
+  await site.all(ledgers.map((to) => shop.sell({ to, count: to === caughtUp ? 600 : 50 })));
+  await site.saveForTheLastTime();
+  for (const key of ledgers) if (key !== stillStuck) site.stuck.delete(key);
+  await site.all([]);
+  assert.deepEqual(await site.counts("ledger", [caughtUp]), [600]);
+  site.lose();
+  const said = await site.bringBack();
+  site.stuck.clear();
+  await site.all([shop.sell({ to: caughtUp, count: 1 })]);
+  await site.rest();
+  assert.deepEqual(await site.counts("ledger", ledgers), [601, 50, 50]);
+  const failed = site.failed();
+  assert.deepEqual([...new Set(failed.map(({ target }) => target))], [`ledger/${caughtUp}`]);
+  assert.ok(failed.length > 512);
+  assert.match(said, new RegExp(`${failed.length} sends may have arrived already`));
+  site.assertNoDefects();
+});
+
+test("events, from the bucket: those behind a cursor are delivered or kept as failed, each once", async () => {
+  const site = await setUpRooms(true);
+  // So many stuck keys fill the window, which stops the cursor.
+  const [kept, lost] = [site.keysOf("ledger", false).slice(0, 40), site.keysOf("ledger", true)[0]!];
+  const shop = site.room(site.keysOf("room", true)[0]!);
+  for (const key of kept) site.stuck.add(key);
+  await site.all([...kept, lost].map((to) => shop.sell({ to, count: 2 })));
+  await site.saveForTheLastTime();
+  assert.deepEqual(await site.counts("ledger", [lost]), [0]);
+  site.stuck.clear();
+  await site.all([]);
+  site.lose();
+  await site.bringBack();
+  await site.rest();
+  assert.deepEqual(new Set(await site.counts("ledger", [...kept, lost])), new Set([2]));
+  assert.ok(site.failed().some(({ target }) => target === `ledger/${kept.at(-1)}`));
+  site.assertNoDefects();
+});
+
+test("events, from the bucket: no surviving follower hears one twice from a loaded relay", async () => {
+  const site = await setUpRooms(true);
+  const fans = site.keysOf("fan", false).slice(0, 16);
+  const rooms = [true, false].map((isLost) => site.keysOf("room", isLost)[0]!);
+  await site.all(rooms.flatMap((room) => fans.map((key) => site.fan(key).join(room))));
+  for (const room of rooms) assert.ok(site.relayFates(room).includes(true));
+  for (const key of fans) site.stuck.add(key);
+  await site.all(rooms.map((room) => site.room(room).say(8)));
+  await site.saveForTheLastTime();
+  site.stuck.clear();
+  await site.all([]);
+  site.lose();
+  await site.bringBack();
+  await site.rest();
+  assert.deepEqual(new Set(await site.counts("fan", fans)), new Set([16]));
+  assert.ok(site.failed().length > 0);
+  site.assertNoDefects();
+});
+
+for (const { way, hasBucket } of recoveries)
+  test(`events, ${way}: those that wait for a lost key arrive, and the loss of others is reported`, async () => {
+    const site = await setUpRooms(hasBucket);
+    const to = site.keysOf("ledger", true)[0]!;
+    const [lost, kept] = [true, false].map((isLost) => site.room(site.keysOf("room", isLost)[0]!));
+    await site.saveForTheLastTime();
+    await site.all([lost!.sell({ to, count: 1 })]);
+    site.lose();
+    await site.untilDead("d");
+    await site.all([kept!.sell({ to, count: 10 })]);
+    assert.match(await site.bringBack(), /Events that were on their way .* may be lost/);
+    await site.rest();
+    assert.deepEqual(await site.counts("ledger", [to]), [10]);
+    site.assertNoDefects();
+  });

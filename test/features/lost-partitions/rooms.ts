@@ -1,0 +1,74 @@
+/** Rooms that emit events, on a site that loses partitions. Ledgers are named by them, and fans follow them. */
+import { committedEntity } from "../../../scripts/simulation/judges/committed-entity.ts";
+import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
+import { relayFunction, tables } from "../../../src/features/events/messages.ts";
+import { Feed } from "../../../src/state/envelope/feed.ts";
+import { setUp } from "./site.ts";
+
+export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
+  /** The keys whose handlers wait. */
+  const stuck = new Set<string>();
+  const room = defineFunction({
+    state: { lines: crdt.counter() },
+    events: { said: event<string>(), sold: event<string>() },
+    handlers: {
+      say(ctx, count: number) {
+        for (let at = 0; at < count; at++) ctx.emit("said", "hello");
+        ctx.state.lines.add(count);
+      },
+      sell(ctx, { to, count }: { to: string; count: number }) {
+        for (let at = 0; at < count; at++) ctx.emit("sold", to);
+      },
+    },
+  });
+  const ledger = defineFunction({
+    deadlineMs: 300_000,
+    state: { count: crdt.counter() },
+    follows: [on(room.events.sold, (key) => key, "book")],
+    handlers: {
+      book: internal(async (ctx) => {
+        while (stuck.has(ctx.key)) await ctx.sleep(500);
+        ctx.state.count.add(1);
+      }),
+    },
+    queries: { count: (ctx) => ctx.state.count.value },
+  });
+  const fan = defineFunction({
+    deadlineMs: 300_000,
+    state: { count: crdt.counter() },
+    follows: [on(room.events.said, "hear")],
+    handlers: {
+      join: (ctx, key: string) => ctx.follow(room, key),
+      leave: (ctx, key: string) => ctx.unfollow(room, key),
+      hear: internal(async (ctx) => {
+        while (stuck.has(ctx.key)) await ctx.sleep(500);
+        ctx.state.count.add(1);
+      }),
+    },
+    queries: { count: (ctx) => ctx.state.count.value },
+  });
+  const functions = { room, ledger, fan };
+  const site = await setUp({ hasBucket, functions, buggify: { eventWindow } });
+  const { time, cluster } = site;
+  return {
+    ...site,
+    stuck,
+    room: (key: string) => site.node("a").get<typeof room>("room", key),
+    fan: (key: string) => site.node("a").get<typeof fan>("fan", key),
+    /** Runs calls, and waits until their events have gone as far as they can. */
+    async all(calls: readonly PromiseLike<unknown>[]): Promise<void> {
+      await time.settled(Promise.all(calls));
+      await time.sleep(3_000);
+    },
+    counts: (name: "ledger" | "fan", keys: readonly string[]) =>
+      time.settled(
+        Promise.all(keys.map((key) => site.node("a").get<typeof fan>(name, key).count())),
+      ),
+    failed: () => cluster.running().flatMap((node) => node.failedSends({ limit: 10_000 })),
+    /** For each relay of a room, whether it is lost. */
+    relayFates: (key: string): boolean[] =>
+      new Feed(committedEntity(cluster.running(), `room/${key}`)!.feedIfAny)
+        .keys(tables.relays("fan"))
+        .map((relay) => site.isLost(relayFunction, relay)),
+  };
+}
