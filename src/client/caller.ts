@@ -18,6 +18,7 @@ import type { Platform, Timer } from "../platform/platform.ts";
 import { CallEngine, type AttemptFailure } from "../routing/call-engine.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import { tokenOf, type SessionPositions } from "../routing/session-positions.ts";
+import { noneTried } from "../routing/target.ts";
 import { replyFlags, type FailureMessage, type ReplyMessage } from "../wire/messages.ts";
 import {
   cancelledError,
@@ -73,7 +74,7 @@ export class Caller implements CallOwner {
   readonly #engine: CallEngine<PendingCall, number>;
   readonly #slots = new CallSlots();
   /** The attempts that were sent again elsewhere, by id. Their nodes count them until they answer. */
-  readonly #abandoned = new Map<number, NodeLink>();
+  readonly #abandoned = new Map<number, readonly [NodeLink, PendingCall]>();
   readonly #deadlines: DeadlineWheel;
   readonly #retries: DeadlineWheel;
   readonly #dispatch: CallDispatch;
@@ -266,7 +267,7 @@ export class Caller implements CallOwner {
   /** Retries or fails the calls of a lost link. Those already sent may have run. */
   linkEnded(link: NodeLink): void {
     this.#dispatch.forget(link);
-    for (const [id, of] of this.#abandoned) if (of === link) this.#abandoned.delete(id);
+    for (const [id, [of]] of this.#abandoned) if (of === link) this.#abandoned.delete(id);
     for (const call of this.#engine.open().filter((candidate) => candidate.link === link)) {
       const code = call.isSent ? "link_lost" : "not_sent";
       if (this.#retry(call, { code, indeterminate: false, retryAfterMs: 0 }, false)) continue;
@@ -372,33 +373,55 @@ export class Caller implements CallOwner {
       .filter(
         (call) =>
           call.isSent &&
-          (call.isQuery || call.isProtected) &&
           call.startedAt <= newestAt &&
           call.link !== undefined &&
           (call.toPrimary || call.link.isStalled) &&
           !this.#links.isPrimary(call.partition, call.link),
       );
+    this.#resend(stale);
+  }
+
+  /**
+   * Moves the calls of a lost link to other nodes, except those that cannot be repeated. Returns
+   * whether the link may be closed. Until its calls have ended it may not, because a node that was
+   * only busy would abort them.
+   */
+  evacuate(link: NodeLink): boolean {
+    const calls = this.#engine.open().filter((call) => call.link === link);
+    this.#dispatch.forget(link);
+    this.#resend(calls);
+    const isAwaited = [...this.#abandoned.values()].some(
+      ([of, call]) => of === link && !call.isOver,
+    );
+    return !isAwaited && calls.every((call) => call.link !== link);
+  }
+
+  /** Routes calls anew, unless they have been sent and cannot be repeated. */
+  #resend(calls: readonly PendingCall[]): void {
     const now = this.#platform.clock.now();
-    for (const call of stale) {
+    for (const call of calls) {
+      if (call.isSent && !call.isQuery && !call.isProtected) continue;
       // A call that was forwarded may be running at the primary; then the retry waits for its record.
       if (call.isQuery) call.link?.send({ type: "cancel", id: call.id });
-      else this.#abandon(call, call.link!);
+      else if (call.isSent) this.#abandon(call, call.link!);
       this.#leave(call, false);
+      call.tried = noneTried;
       this.#dispatch.send(call, now);
     }
-    for (const link of new Set(this.#abandoned.values())) this.#dispatch.reroute(link, now);
+    const links = new Set([...this.#abandoned.values()].map(([link]) => link));
+    for (const link of links) this.#dispatch.reroute(link, now);
   }
 
   #abandon(call: PendingCall, link: NodeLink): void {
     call.attemptsSoFar().mayHaveRun = true;
     if (!link.isReady) return;
     link.inFlightCount += 1;
-    this.#abandoned.set(call.id, link);
+    this.#abandoned.set(call.id, [link, call]);
   }
 
   /** Handles an answer for which no call waits. */
   #ignore(id: number): void {
-    const link = this.#abandoned.get(id);
+    const link = this.#abandoned.get(id)?.[0];
     if (link === undefined) return;
     this.#abandoned.delete(id);
     link.inFlightCount -= 1;

@@ -44,7 +44,7 @@ import {
   type ConnectOptions,
   type ConnectSettings,
 } from "./connect-options.ts";
-import type { NodeLink, Refusal } from "./node-link.ts";
+import { noAnswer, type NodeLink, type Refusal } from "./node-link.ts";
 import { NodeLinks, type NodeLinksEvents } from "./node-links.ts";
 import { searcherOf } from "./searcher.ts";
 import { storeControls, type StoreControls } from "./store-controls.ts";
@@ -117,8 +117,8 @@ export interface ClientWorld {
    * provide it.
    */
   readonly onDoubt?: (look: () => void) => () => void;
-  /** Replaces the limit on watches, for the client through which a node serves many others. */
-  readonly watchesMax?: number;
+  /** Whether this is the client through which a node serves many others. */
+  readonly isOfNode?: boolean;
 }
 
 /**
@@ -206,7 +206,7 @@ export class Connection implements NodeLinksEvents {
 
   constructor(
     settings: ConnectSettings,
-    { platform, transport, onDoubt, watchesMax }: ClientWorld,
+    { platform, transport, onDoubt, isOfNode = false }: ClientWorld,
   ) {
     this.#settings = settings;
     this.platform = platform;
@@ -222,6 +222,7 @@ export class Connection implements NodeLinksEvents {
       cluster,
       auth,
       direct,
+      isOfNode,
       events: this,
     });
     const partition = (functionName: string, key: string): number =>
@@ -247,7 +248,6 @@ export class Connection implements NodeLinksEvents {
       links,
       partitionOf: partition,
       aborts,
-      watchesMax,
     });
     this.identity = new Identity(settings.hasFixedToken);
     this.presence = new Presence(platform, this.identity, () => links.problem());
@@ -388,6 +388,8 @@ export class Connection implements NodeLinksEvents {
       case "echo":
         if (!message.reply) link.send({ type: "echo", reply: true });
         break;
+      case "large":
+        break;
       case "snapshot":
       case "change":
         this.#watches.changed(link, message);
@@ -427,6 +429,10 @@ export class Connection implements NodeLinksEvents {
     if (this.table.partitionCount === 0) return;
     this.#caller.routesChanged();
     this.#watches.routesChanged();
+  }
+
+  lost(link: NodeLink): void {
+    if (this.#caller.evacuate(link)) link.drop(noAnswer);
   }
 
   drained(link: NodeLink): void {

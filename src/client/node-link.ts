@@ -23,6 +23,7 @@ import { clientFrameLimits } from "../wire/codecs/client-codecs.ts";
 import {
   callerFeature,
   credentialsFeature,
+  largeProtocol,
   stayingFeature,
   type HelloMessage,
   type Message,
@@ -45,6 +46,9 @@ const smallestSplit = 32;
 /** The overhead of a credentials message beyond the token: its type and two length fields. */
 const credentialsEnvelopeBytes = 5;
 
+/** The problem of a link that is given up for its silence. */
+export const noAnswer = "the node does not answer";
+
 /** Why a link was not admitted. `error` is what the client's own `auth` has failed with. */
 export type Refusal = Pick<RefusedMessage, "code" | "message"> & { readonly error?: LatticeError };
 
@@ -57,6 +61,8 @@ export interface LinkOwner {
   readonly auth: Credentials | undefined;
   /** Whether the client calls every node directly, instead of staying with one. */
   readonly direct: boolean;
+  /** Whether the client is a node's own. Its watches are not forwarded, as they could go in a circle. */
+  readonly isOfNode: boolean;
   /**
    * Called when the node's welcome completes the handshake, so the link can carry calls. Throw to
    * reject the node, or return false to connect again at once.
@@ -65,7 +71,7 @@ export interface LinkOwner {
   message(link: NodeLink, message: Message): void;
   /**
    * Called when a link changes in a way that affects routing: it became ready, it is slow to open,
-   * its node is leaving or has stalled, or its back-off ended.
+   * its node is leaving, or its back-off ended. While its node stalls, this is called every second.
    */
   changed(link: NodeLink): void;
   /** Called when a link that was full can take calls again. */
@@ -126,6 +132,14 @@ export class NodeLink {
     return this.#pulse?.isStalled === true;
   }
 
+  /**
+   * Whether the link is silent although nothing large is on its way. Older nodes do not announce
+   * their large frames, so their silence may be a download.
+   */
+  get isLost(): boolean {
+    return this.#pulse?.isSilent === true && this.protocol >= largeProtocol;
+  }
+
   /** Whether the link is being opened and is still worth waiting for. */
   get isPromising(): boolean {
     return this.#state === "opening" && !this.#isLate;
@@ -148,6 +162,7 @@ export class NodeLink {
   get standing(): number {
     switch (this.#state) {
       case "ready":
+        if (this.#pulse?.isSilent) return standings.down;
         return this.#isLeaving ? standings.demoted : standings.linked;
       case "opening":
         return this.#isLate ? standings.down : standings.unknown;
@@ -212,6 +227,7 @@ export class NodeLink {
     this.abandon();
     if (this.#state !== "ready") return;
     const channel = this.#channel;
+    this.problem = why;
     this.#ended(closeCodes.normal, { type: "lost", message: why });
     channel?.terminate();
   }
@@ -243,7 +259,7 @@ export class NodeLink {
 
   /** Probes the node if nothing has arrived since the last check. */
   checkQuiet(): void {
-    this.#pulse?.checkQuiet(() => this.#owner.changed(this));
+    this.#pulse?.checkQuiet();
   }
 
   /** Sends a message in the frame of the current event loop turn. The link must be ready. */
@@ -260,17 +276,24 @@ export class NodeLink {
     );
   }
 
-  /**
-   * Counts a sent call as in flight. Once enough bytes have been written, it flushes the link, and
-   * pauses further calls if the send buffer is full.
-   */
+  /** Counts a sent call as in flight. */
   noteSent(bytes: number): void {
     this.inFlightCount += 1;
     const channel = this.#channel;
     if (channel === undefined) return;
     if (this.#isHalf(channel.batchedCount)) channel.flush();
+    this.noteInput(bytes);
+  }
+
+  /**
+   * Counts the input of a call or watch that was sent. Once enough bytes have been written, it
+   * flushes the link, and pauses further calls if the send buffer is full.
+   */
+  noteInput(bytes: number): void {
+    const channel = this.#channel;
     this.#uncheckedBytes += bytes;
-    if (this.#uncheckedBytes < bytesBetweenChecks) return;
+    if (channel === undefined || this.#uncheckedBytes < bytesBetweenChecks) return;
+    this.#pulse?.probe(this.#uncheckedBytes);
     this.#uncheckedBytes = 0;
     // `drained` is only called for bytes that are in the connection itself.
     channel.flush();
@@ -323,8 +346,8 @@ export class NodeLink {
   };
 
   #hello(): void {
-    const { auth, cluster, direct, caller } = this.#owner;
-    const features = [callerFeature + caller, ...(direct ? [] : [stayingFeature])];
+    const { auth, cluster, isOfNode, caller } = this.#owner;
+    const features = [callerFeature + caller, ...(isOfNode ? [] : [stayingFeature])];
     const hello = {
       type: "hello",
       protocolMin,
@@ -381,8 +404,8 @@ export class NodeLink {
   }
 
   #receive(message: Message): void {
-    this.#pulse?.heard();
     if (this.#state === "ready") {
+      this.#pulse?.heard(message);
       if (message.type === "goodbye") this.#leaving();
       else if (message.type === "renew") this.#renew();
       else if (message.type === "refused") this.#refusedBy(message);
@@ -441,9 +464,9 @@ export class NodeLink {
   #watchPulse(): void {
     const channel = this.#channel;
     if (channel === undefined) return;
-    this.#pulse = new Pulse(this.#owner.platform.timers, channel, () => {
-      this.problem = "the node does not answer";
-      channel.terminate();
+    this.#pulse = new Pulse(this.#owner, this.address, channel, (isDead) => {
+      if (isDead) this.drop(noAnswer);
+      else this.#owner.changed(this);
     });
   }
 

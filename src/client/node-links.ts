@@ -27,6 +27,7 @@ export interface NodeLinksOptions {
   readonly cluster: string;
   readonly auth: Credentials | undefined;
   readonly direct: boolean;
+  readonly isOfNode: boolean;
   readonly events: NodeLinksEvents;
 }
 
@@ -36,6 +37,8 @@ export interface NodeLinksEvents {
   message(link: NodeLink, message: Message): void;
   /** Called when the available routes have changed, so that waiting calls can be routed again. */
   routesChanged(): void;
+  /** Called every second while a link is lost and another is healthy. */
+  lost(link: NodeLink): void;
   drained(link: NodeLink): void;
   ended(link: NodeLink, refused: Refusal | undefined): void;
 }
@@ -47,6 +50,7 @@ export class NodeLinks implements LinkOwner {
   readonly cluster: string;
   readonly auth: Credentials | undefined;
   readonly direct: boolean;
+  readonly isOfNode: boolean;
   readonly #options: NodeLinksOptions;
   readonly #byAddress = new Map<string, NodeLink>();
   /** The link to each member of the routing table. The slot -1, for no member, has none. */
@@ -66,6 +70,7 @@ export class NodeLinks implements LinkOwner {
     this.cluster = options.cluster;
     this.auth = options.auth;
     this.direct = options.direct;
+    this.isOfNode = options.isOfNode;
     for (const address of options.nodes) {
       this.#byAddress.set(address, new NodeLink(this, address));
     }
@@ -237,9 +242,11 @@ export class NodeLinks implements LinkOwner {
   changed(link: NodeLink): void {
     if (this.#isClosed) return;
     // A client that needs only one link gives up its other dials.
-    if (link.isReady && !this.direct) for (const other of this.#byAddress.values()) other.abandon();
+    if (link.isHealthy && !this.direct)
+      for (const other of this.#byAddress.values()) other.abandon();
     this.#remap();
     this.#keepOneOpen();
+    if (link.isLost && this.anyReady([])?.isHealthy) this.#options.events.lost(link);
     this.#options.events.routesChanged();
   }
 

@@ -1,16 +1,27 @@
 /**
  * Checks whether the node of a link still answers. A connection can die unnoticed: a laptop slept,
- * a phone changed its network, and messages go nowhere. Transports of Node.js notice that after a
- * while, browsers do not. So the node is asked whenever there is a reason to doubt the connection.
+ * a NAT forgot it, and messages go nowhere. Transports of Node.js notice that after a while,
+ * browsers do not. So the node is probed whenever there is a reason to doubt the connection.
+ *
+ * The wait for an answer is counted in rounds of a timer, each of which first reads what has
+ * arrived. So a pause of this process costs the node one round at most.
+ *
+ * A busy node is silent too. To tell the two apart, a _scout_ opens a second connection. A node
+ * that accepts it has had time to answer on the first.
  */
-import type { Timer, Timers } from "../platform/platform.ts";
+import { noop } from "../model/empty.ts";
+import type { Platform, Timer } from "../platform/platform.ts";
 import type { MessageChannel } from "../transport/message-channel.ts";
-import type { Message } from "../wire/messages.ts";
+import type { Connection, Transport } from "../transport/transport.ts";
+import { slowLinkBytesPerSecond, type Message } from "../wire/messages.ts";
 
-/** The connection counts as dead if nothing arrives within this time after a probe. */
-const answerMs = 5_000;
-/** A quiet node counts as stalled if nothing arrives within this time after a probe. */
-const stalledMs = 1_000;
+const roundMs = 1_000;
+/** The scout sets out if nothing arrives for this many rounds after a probe. */
+const scoutRounds = 2;
+/** A node that does not accept the scout in this time is out of reach, or is about to be replaced. */
+const scoutMs = 2_500;
+/** A link counts as dead if it delivers nothing for this many rounds after it was doubted. */
+const deadRounds = 5;
 
 /**
  * A deliberately invalid watch request, used as a liveness probe for nodes of protocol version 7,
@@ -28,69 +39,136 @@ const watchOfNothing: Message = {
   resume: "",
 };
 
+interface World {
+  readonly platform: Platform;
+  readonly transport: Transport;
+}
+
 export class Pulse {
-  readonly #timers: Timers;
+  readonly #world: World;
+  readonly #address: string;
   readonly #channel: MessageChannel;
-  readonly #died: () => void;
-  /** The timeout of the current probe; `undefined` if none is pending. */
+  readonly #changed: (isDead: boolean) => void;
+  /** For each unanswered probe, the rounds that a slow link needs for the upload before it. */
+  readonly #uploads: number[] = [];
+  /** The rounds that a slow link needs for the frame that the node has announced. */
+  #download = 0;
+  /** The timer of the current round; `undefined` unless the pulse is waiting for a message. */
   #timer: Timer | undefined;
-  #hasHeard = false;
+  #roundCount = 0;
+  #scout: Connection | undefined;
+  /** The round from which the link counts as silent; `Infinity` until the scout is back. */
+  #silentFrom = Infinity;
+  /** How late the node was when the link was doubted; `Infinity` without a doubt. */
+  #doubtedAt = Infinity;
   /** The number of calls of `checkQuiet` since the last message. */
   #quietCount = 0;
-  #stallTimer: Timer | undefined;
-  /** Whether the node is late in answering `checkQuiet`. It may only be busy, so its link stays open. */
-  isStalled = false;
 
-  /** @param died called when the connection is dead */
-  constructor(timers: Timers, channel: MessageChannel, died: () => void) {
-    this.#timers = timers;
+  /** @param changed called in each round of a stall, and when the stall ends */
+  constructor(
+    world: World,
+    address: string,
+    channel: MessageChannel,
+    changed: (isDead: boolean) => void,
+  ) {
+    this.#world = world;
+    this.#address = address;
     this.#channel = channel;
-    this.#died = died;
+    this.#changed = changed;
+  }
+
+  /** Whether the node is a round late. It may only be busy, or be receiving a large upload. */
+  get isStalled(): boolean {
+    return this.#roundCount > this.#download;
+  }
+
+  /** Whether the node is later than a slow link or a busy node would explain. */
+  get isSilent(): boolean {
+    return this.#roundCount >= this.#silentFrom;
+  }
+
+  get #lateRounds(): number {
+    return this.#roundCount - this.#download - (this.#uploads[0] ?? 0);
   }
 
   /** Records that a message arrived, which proves that the node is alive. */
-  heard(): void {
-    this.#hasHeard = true;
-    if (this.#quietCount > 1) this.#stallTimer?.cancel();
+  heard(message: Message): void {
+    const { type } = message;
+    if (type === "echo" ? message.reply : type === "watch-end" && message.id === 0)
+      this.#uploads.shift();
+    this.#download = type === "large" ? roundsFor(message.bytes) : 0;
     this.#quietCount = 0;
-    this.isStalled = false;
+    if (this.#timer === undefined) return;
+    const wasLate = this.#roundCount > 0;
+    this.#roundCount = 0;
+    this.#doubtedAt = this.#silentFrom = Infinity;
+    this.stop();
+    if (wasLate) this.#changed(false);
   }
 
-  /** Probes the node if nothing has arrived since the last check, and calls `stalled` if it is late. */
-  checkQuiet(stalled: () => void): void {
-    if (++this.#quietCount !== 2) return;
-    this.#probe();
-    this.#stallTimer = this.#timers.after(stalledMs, () => {
-      this.isStalled = true;
-      stalled();
-    });
+  /** Probes the node if nothing has arrived since the last check. */
+  checkQuiet(): void {
+    if (++this.#quietCount === 2) this.#ask();
   }
 
-  /** Probes the node, unless a probe is already pending. */
+  /** Probes the node, and gives the connection up if it does not answer. */
   doubt(): void {
-    if (this.#timer !== undefined) return;
-    this.#hasHeard = false;
-    this.#probe();
-    this.#timer = this.#timers.after(answerMs, () => {
-      // Messages that arrived while this process was paused are read before the verdict.
-      this.#timers.afterPoll(this.#judge);
-    });
+    this.#doubtedAt = Math.min(this.#doubtedAt, Math.max(0, this.#lateRounds));
+    this.#ask();
   }
 
-  #probe(): void {
+  /**
+   * Asks the node for a sign of life. One after each part of an upload shows its progress.
+   * @param bytes the size of that part
+   */
+  probe(bytes = 0): void {
+    this.#uploads.push(roundsFor(bytes));
     const isEchoKnown = this.#channel.protocol >= 8;
     this.#channel.send(isEchoKnown ? { type: "echo", reply: false } : watchOfNothing);
   }
 
   stop(): void {
-    this.#stallTimer?.cancel();
     this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#scout?.terminate();
+    this.#timer = this.#scout = undefined;
   }
 
-  readonly #judge = (): void => {
-    if (this.#timer === undefined) return;
-    this.#timer = undefined;
-    if (!this.#hasHeard) this.#died();
-  };
+  #ask(): void {
+    if (this.#timer !== undefined) return;
+    this.probe();
+    this.#beginRound();
+  }
+
+  #beginRound(): void {
+    const { timers } = this.#world.platform;
+    const timer = timers.after(roundMs, () => {
+      timers.afterPoll(() => {
+        if (timer !== this.#timer) return;
+        this.#roundCount += 1;
+        this.#beginRound();
+        if (this.#lateRounds === scoutRounds) this.#sendScout();
+        if (this.isStalled) this.#changed(this.#lateRounds >= this.#doubtedAt + deadRounds);
+      });
+    });
+    this.#timer = timer;
+  }
+
+  #sendScout(): void {
+    const handlers = {
+      open: () => scout.terminate(),
+      frame: noop,
+      close: () => {
+        // The node's answer gets one more whole round.
+        if (scout === this.#scout) this.#silentFrom = this.#roundCount + 2;
+      },
+    };
+    const scout: Connection = this.#world.transport.dial(this.#address, handlers, {
+      timeoutMs: scoutMs,
+    });
+    this.#scout = scout;
+  }
+}
+
+function roundsFor(bytes: number): number {
+  return Math.floor(bytes / slowLinkBytesPerSecond);
 }

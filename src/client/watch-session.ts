@@ -36,6 +36,8 @@ export class WatchSession {
   link: NodeLink | undefined = undefined;
   /** The routing-table slots of the nodes tried since the last back-off. */
   tried: readonly number[] = [];
+  /** Whether the node may forward the subscription, if it does not serve the key. */
+  isForwarded = false;
   failures = 0;
   /** Why a node last ended the subscription, until the next value arrives. */
   problem = "";
@@ -58,9 +60,11 @@ export class WatchSession {
    * Subscribes at a node. The request states the known version, so that the node only needs to send
    * the difference.
    */
-  subscribe(link: NodeLink): void {
+  subscribe(link: NodeLink, forward = this.isForwarded): void {
     this.link = link;
-    link.send({ type: "watch", id: this.id, ...this.target, resume: this.#version });
+    this.isForwarded = forward;
+    link.send({ type: "watch", id: this.id, ...this.target, resume: this.#version, forward });
+    link.noteInput(this.target.input.length);
     this.syncs?.restart();
   }
 

@@ -1,6 +1,6 @@
 /**
- * Manages a client's watches. Each subscribes at its partition's primary, or at another node that
- * can serve it. If that node fails or stops serving it, the watch resumes elsewhere from its last
+ * Manages a client's watches. Each subscribes where a call would go: at its partition's primary, or
+ * else at a node that forwards it. If that node fails or stops serving it, the watch resumes elsewhere from its last
  * version. It ends with an error only if other nodes would refuse it too.
  */
 import { decodeValue } from "../codec/value-bytes.ts";
@@ -58,7 +58,6 @@ export interface WatchesOptions {
   readonly links: NodeLinks;
   readonly partitionOf: (functionName: string, key: string) => number;
   readonly aborts: AbortListeners;
-  readonly watchesMax?: number | undefined;
 }
 
 export class Watches {
@@ -151,7 +150,7 @@ export class Watches {
     if (this.#isClosed) {
       throw new LatticeError("cancelled", "this client is closed: connect a new one");
     }
-    const { watchesMax = maxWatches } = this.#options;
+    const watchesMax = this.#options.links.isOfNode ? limits.watchesPerNodeMax : maxWatches;
     if (this.#sessions.size >= watchesMax) {
       throw new LatticeError(
         "overloaded",
@@ -187,10 +186,14 @@ export class Watches {
   }
 
   #attach(session: WatchSession): void {
-    const link = this.#options.links.route(session.target.partition, session.tried);
+    const { links } = this.#options;
+    const { target, tried } = session;
+    const link = links.route(target.partition, tried);
     // Not ready yet: `routesChanged` is called when it is, or when it takes too long.
     if (link?.isReady !== true) return;
-    session.subscribe(link);
+    // After a refusal the watch looks for the new primary first.
+    const isDetour = tried.length === 0 && !links.isPrimary(target.partition, link);
+    session.subscribe(link, !links.direct || (isDetour && !links.isOfNode));
   }
 
   /** Reroutes the watches that have no node, or are not at their primary. */
@@ -220,17 +223,20 @@ export class Watches {
     return link !== undefined && links.isPrimary(partition, link);
   }
 
-  /** Moves a watch away from a former primary or a stalled node, which send no more changes. */
+  /** Moves a watch to its primary, or away from a link that brings no more changes. */
   #moveToPrimary(session: WatchSession, link: NodeLink): void {
     const { links } = this.#options;
     const { partition } = session.target;
-    if (!link.isStalled && links.isPrimary(partition, link)) return;
+    // A primary that is only late is no quicker through another node.
+    const isAtPrimary = links.isPrimary(partition, link);
+    const isStuck = isAtPrimary && links.direct ? link.isLost : link.isStalled;
+    if (!isStuck && isAtPrimary && !(session.isForwarded && links.direct)) return;
     const better = links.route(partition, []);
     if (better?.isReady !== true || better.isStalled) return;
-    if (!link.isStalled && !links.isPrimary(partition, better)) return;
+    if (!isStuck && !links.isPrimary(partition, better)) return;
     link.send({ type: "unwatch", id: session.id });
     session.tried = [];
-    session.subscribe(better);
+    this.#attach(session);
   }
 
   linkEnded(link: NodeLink): void {

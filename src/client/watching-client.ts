@@ -1,5 +1,4 @@
 /** A client that only reads: nodes use one for their own watches and searches. */
-import { limits } from "../model/limits.ts";
 import { Connection, type ClientWorld } from "./client.ts";
 import { checkConnectOptions } from "./connect-options.ts";
 
@@ -10,7 +9,7 @@ export async function connectToWatch(
   world: ClientWorld,
 ): Promise<Pick<Connection, "call" | "watch" | "syncWatches" | "close">> {
   const settings = checkConnectOptions({ nodes: [address], auth });
-  const connection = new Connection(settings, { ...world, watchesMax: limits.watchesPerNodeMax });
+  const connection = new Connection(settings, { ...world, isOfNode: true });
   await connection.opened({ isOwnNode: true });
   return connection;
 }

@@ -52,6 +52,7 @@ const clientMessages: readonly MessageType[] = [
 ];
 const answersToClients: readonly MessageType[] = [
   "echo",
+  "large",
   "time",
   "renew",
   "refused",
@@ -76,6 +77,7 @@ const newWithClients = {
   synced: 11,
   inspect: 12,
   inspected: 12,
+  large: 15,
 };
 
 const betweenNodes = {

@@ -9,6 +9,7 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   refused: 3,
   goodbye: 4,
   echo: 5,
+  large: 6,
   call: 16,
   reply: 17,
   failure: 18,

@@ -15,6 +15,7 @@ export type Message =
   | RefusedMessage
   | GoodbyeMessage
   | EchoMessage
+  | LargeMessage
   | CallMessage
   | ReplyMessage
   | FailureMessage
@@ -182,8 +183,8 @@ export interface RenewMessage {
 export const credentialsFeature = "credentials";
 
 /**
- * A client lists this feature in its `hello` if it stays connected to a single node. That node must
- * then forward the client's watches, as well as its calls, to the other nodes.
+ * A client lists this feature in its `hello` if it may be unable to reach other nodes. The node must
+ * then forward the client's watches, as well as its calls, unless a watch says otherwise.
  */
 export const stayingFeature = "staying";
 
@@ -240,6 +241,20 @@ export interface EchoMessage {
   readonly type: "echo";
   readonly reply: boolean;
 }
+
+/**
+ * Tells a client that a large frame follows. A client sees only whole frames, so without this it
+ * could not tell a slow download from a dead connection.
+ */
+export interface LargeMessage {
+  readonly type: "large";
+  readonly bytes: number;
+}
+
+/** The first protocol version in which nodes announce large frames. */
+export const largeProtocol = 15;
+/** A client's link is given the time that its data needs at this speed. A larger frame is announced. */
+export const slowLinkBytesPerSecond = 16 * 1024;
 
 /** One attempt to call a handler or query. */
 export interface CallMessage {
@@ -500,6 +515,8 @@ export interface WatchMessage {
   readonly principal?: string | undefined;
   /** The watcher's rate limit. If it is absent or 0, there is no limit. */
   readonly maxUpdatesPerSecond?: number | undefined;
+  /** Whether a node that does not serve the key forwards the watch. If absent, `stayingFeature` decides. */
+  readonly forward?: boolean | undefined;
 }
 
 export interface UnwatchMessage {

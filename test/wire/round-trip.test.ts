@@ -248,6 +248,7 @@ test("every message keeps its number", () => {
     refused: 3,
     goodbye: 4,
     echo: 5,
+    large: 6,
     call: 16,
     reply: 17,
     failure: 18,

@@ -1,6 +1,6 @@
 /**
  * Tracks this node's broadcast listeners by key. Listeners normally connect to the key's primary.
- * For clients that use only this node, it subscribes at the primary once per key and relays the
+ * For clients that cannot reach it, it subscribes at the primary once per key and relays the
  * broadcasts.
  *
  * Nothing is buffered: a listener misses broadcasts while its connection is congested.
@@ -123,7 +123,7 @@ export class Listeners {
    * joins.
    * @throws LatticeError if the listener is refused
    */
-  #admit(client: ConnectedClient, { functionName, key }: WatchMessage): Audience {
+  #admit(client: ConnectedClient, { functionName, key, forward }: WatchMessage): Audience {
     const { registry, addresses, partitions } = this.#runtime;
     checkKey(key);
     if (!isGranted(client.principal, "watch", functionName, key)) {
@@ -134,7 +134,7 @@ export class Listeners {
     }
     const address = addresses.of(functionName, key);
     const isServed = partitions.isServing(address.partition);
-    if (!isServed && !client.isStaying) throw elsewhere(address);
+    if (!isServed && !(forward ?? client.isStaying)) throw elsewhere(address);
     const known = (isServed ? this.#served : this.#relayed).get(address.name);
     this.#checkRoom(client.link);
     return known ?? (isServed ? this.#beginServing(address) : this.#beginRelaying(address));

@@ -1,6 +1,6 @@
 /**
- * Forwards watches of keys that another node serves, for clients that can reach only this node,
- * such as those behind a load balancer. This node watches each key once for all its clients, and
+ * Forwards watches of keys that another node serves, for clients that cannot reach it, as behind a
+ * load balancer or a firewall. This node watches each key once for all its clients, and
  * sends them whole values.
  */
 import { encodeBase64 } from "../../codec/base64.ts";

@@ -115,7 +115,7 @@ export class WatchServer {
 
   watch({ link, principal, isStaying }: ConnectedClient, message: WatchMessage): void {
     this.#inTurn(() => {
-      this.#begin(link, message, principal, isStaying);
+      this.#begin(link, message, principal, message.forward ?? isStaying);
     });
   }
 
@@ -161,7 +161,7 @@ export class WatchServer {
     if (this.#arrivals.length > 0) this.#runtime.scheduler.afterPoll(this.#takeUp);
   };
 
-  #begin(link: LinkId, message: WatchMessage, principal: Principal, isStaying: boolean): void {
+  #begin(link: LinkId, message: WatchMessage, principal: Principal, mayForward: boolean): void {
     const { id } = message;
     try {
       checkWatch(this.#runtime, message, principal);
@@ -178,21 +178,21 @@ export class WatchServer {
     // A watch that another node forwards was bound there.
     const bind = principal === ofNodes ? undefined : this.#binders.get(message.field);
     const bound = bind ? { ...message, input: bind(message.input, principal) } : message;
-    this.#subscribe(link, bound, who, { isStaying, isOfNode: principal === ofNodes });
+    this.#subscribe(link, bound, who, { mayForward, isOfNode: principal === ofNodes });
   }
 
   #subscribe(
     link: LinkId,
     message: WatchMessage,
     who: string,
-    { isStaying, isOfNode }: Readonly<Record<"isStaying" | "isOfNode", boolean>>,
+    { mayForward, isOfNode }: Readonly<Record<"mayForward" | "isOfNode", boolean>>,
   ): void {
     const { addresses, partitions, routes, registry } = this.#runtime;
     const { id, functionName, key } = message;
     const { isStateless } = registry.find(functionName);
     const partition = isStateless ? anyPartition : addresses.of(functionName, key).partition;
     const isHere = isStateless || partitions.isServing(partition);
-    if (!isHere && isStaying && (message.query || message.field === "")) {
+    if (!isHere && mayForward && (message.query || message.field === "")) {
       this.#forwarded.watch(link, message, who);
       return;
     }

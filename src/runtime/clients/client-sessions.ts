@@ -31,6 +31,7 @@ import { failureOf } from "../calls/served-call.ts";
 import type { Routes } from "../cluster/routes.ts";
 import { ConnectionCalls, type ConnectionServices } from "./connection-calls.ts";
 import type { ConnectedClient } from "./connected-client.ts";
+import { announceLargeFrames } from "./large-frames.ts";
 
 /**
  * The maximum number of bytes queued for a slow client before changes are replaced by a single
@@ -244,6 +245,7 @@ export class ClientSessions {
     if (channel.protocol >= 8) this.#untimed.add(session);
     this.tellTime();
     channel.sendTable(this.#wholeTable());
+    announceLargeFrames(channel);
     return {
       calls: (messages) => {
         session.inFlight.serveAll(messages);

@@ -6,6 +6,6 @@ export interface ConnectedClient {
   readonly link: number;
   /** The client's identity and grants, which can change when it renews its credentials. */
   readonly principal: Principal;
-  /** Whether the client is bound to this node, because it cannot connect to the others. */
+  /** Whether the client's watches are forwarded, unless they say otherwise. */
   readonly isStaying: boolean;
 }

@@ -60,6 +60,7 @@ export const sharedLayouts = {
   refused: refusedFields,
   goodbye: goodbyeFields,
   echo: { reply: bool },
+  large: { bytes: varint },
   cancel: cancelFields,
   inspect: { id: varint, round: varint },
   inspected: { round: varint, hasNoEffect: bool },

@@ -110,6 +110,7 @@ export const watchFields: FieldsOf<Omit<WatchMessage, "type">> = {
   resume: version,
   principal: { absent: since(8, optional(text(principalBytesMax)), undefined) },
   maxUpdatesPerSecond: { absent: since(9, optional(varint), undefined) },
+  forward: { absent: since(15, optional(bool), undefined) },
 };
 
 export const unwatchFields: FieldsOf<Omit<UnwatchMessage, "type">> = { id: varint };
