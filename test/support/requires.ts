@@ -16,6 +16,7 @@ export type Need =
   | "curl"
   | "deno"
   | "history"
+  | "http2-fetch"
   | "loopbacks"
   | "minio"
   | "nats-server"
@@ -57,6 +58,10 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   curl: () => spawnSync("curl", ["--version"]).error?.message,
   deno: () => spawnSync("deno", ["--version"]).error?.message,
   history: whyNoHistory,
+  "http2-fetch": () => {
+    const [major = 0, minor = 0] = (process.versions["undici"] ?? "").split(".").map(Number);
+    return major * 1_000 + minor >= 8_002 ? undefined : "fetch is older than undici 8.2";
+  },
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
   pidns: () => problemOf(spawnSync("unshare", ["--pid", "--fork", "true"], { encoding: "utf8" })),
   postgres: () => (findPostgres() === undefined ? "its server is not installed" : undefined),

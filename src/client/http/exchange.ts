@@ -25,11 +25,16 @@ const redirectStatuses = [...redirectsToGet, 307, 308];
 
 /** Rejects only with what a framework throws from `fetch` to steer its rendering. */
 export async function exchange(sender: Sender, node: string, sending: Sending): Promise<Exchange> {
+  let isAnswered = false;
+  const heard: Heard = (isOutcome) => {
+    isAnswered = true;
+    sending.heard(isOutcome);
+  };
   try {
-    return await following(sender, node, sending);
+    return await following(sender, node, { ...sending, heard });
   } catch (error) {
     if (isControlFlow(Object(error) as Record<string, unknown>)) throw error;
-    return readFailure(error);
+    return readFailure(error, isAnswered);
   }
 }
 

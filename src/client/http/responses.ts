@@ -5,6 +5,7 @@ import { errorCodes, LatticeError, type ErrorCode } from "../../model/error.ts";
 import { shortened } from "../../model/shown.ts";
 import { joined } from "../../transport/http-body.ts";
 import { httpCallType, slowAnswerType, type HttpOutcome } from "../../wire/http-call.ts";
+import { isUnsent, type FetchFailure } from "./unsent.ts";
 
 export type Exchange =
   | { readonly type: "outcome"; readonly outcome: HttpOutcome }
@@ -29,9 +30,6 @@ export type Unanswered =
 export type Heard = (isOutcome: boolean) => void;
 
 const space = 0x20;
-/** The codes with which Node.js and Bun report that no connection was made, or its TLS handshake failed. */
-const unconnected =
-  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused|ERR_INVALID_URL|ERR_TLS_CERT_ALTNAME_INVALID|CERT_HAS_EXPIRED|\w*SELF_SIGNED_CERT\w*|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$/;
 const proxyRefusals: Readonly<Record<number, ErrorCode>> = {
   401: "unauthenticated",
   403: "permission_denied",
@@ -51,13 +49,18 @@ const unsupported = [501, 505, 506, 508, 510];
 /** What a node answers if it is older than the route. */
 const routeless = [404, 405];
 
-export function readFailure(error: unknown): Exchange {
+/** @param isAnswered whether the response had begun, which shows that the request has arrived */
+export function readFailure(error: unknown, isAnswered: boolean): Exchange {
   const thrown = Object(error) as Record<string, unknown>;
-  const { code = "", message = "" } = (thrown["cause"] ?? thrown) as Record<string, string>;
+  const cause = Object(thrown["cause"] ?? thrown) as FetchFailure;
+  const { code = "", message = "" } = cause;
   // Plain text came instead of TLS. That usually ends the handshake, but it may follow a request.
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER")
     return { type: "link_lost", problem: "it does not speak TLS", isOutage: true };
-  return { type: unconnected.test(code) ? "not_sent" : "link_lost", problem: message || code };
+  return {
+    type: !isAnswered && isUnsent(cause) ? "not_sent" : "link_lost",
+    problem: message || code,
+  };
 }
 
 export async function readResponse(response: Response, heard: Heard): Promise<Exchange> {
