@@ -2,12 +2,13 @@
  * One running `watch()`: its target, its link, and the last known value. Incoming differences are
  * applied to that value, so successive values share their unchanged parts.
  */
+import { sameValue } from "../codec/same-value.ts";
 import { decodeValue } from "../codec/value-bytes.ts";
 import { LatticeError } from "../model/error.ts";
 import { broadcastsOperation } from "../model/readings.ts";
 import type { Value } from "../model/value.ts";
 import type { Timer } from "../platform/platform.ts";
-import { applyDifference, differenceOf } from "../wire/difference.ts";
+import { applyDifference } from "../wire/difference.ts";
 import type { ChangeMessage, SnapshotMessage } from "../wire/messages.ts";
 import type { LatestValue } from "./latest-value.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -97,7 +98,7 @@ export class WatchSession {
       return true;
     }
     // Another node has versions of its own, and sends a result that this side may have already.
-    const isNews = !this.#isShown || !this.target.query || differs(before, this.#value);
+    const isNews = !this.#isShown || !this.target.query || !sameValue(this.#value as Value, before);
     this.#isShown = true;
     if (isNews) this.#show(message);
     return true;
@@ -106,9 +107,4 @@ export class WatchSession {
   #show({ degraded }: SnapshotMessage | ChangeMessage): void {
     this.values.push(this.#saysDegraded ? { value: this.#value, degraded } : this.#value);
   }
-}
-
-function differs(before: Value | undefined, after: Value | undefined): boolean {
-  if (before === undefined || after === undefined) return before !== after;
-  return differenceOf(before, after) !== undefined;
 }

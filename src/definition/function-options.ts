@@ -4,7 +4,7 @@
  */
 import type { Acks, WhenSplit } from "../model/acks.ts";
 import { limits } from "../model/limits.ts";
-import { shownForNumber } from "../model/shown.ts";
+import { acksRule, whenSplitRule } from "./checks/shared-rules.ts";
 import { boolean, checkOptions, hidden, integer, invalid, milliseconds } from "./checks/options.ts";
 import { timerDelayMsMax } from "./timers.ts";
 
@@ -115,22 +115,7 @@ export interface FunctionSettings {
   readonly strict?: boolean | undefined;
 }
 
-/** The highest numeric `acks`. It is sent as one byte, in which 0 and 255 are reserved. */
-export const acksMax = 254;
 const descriptionLengthMax = 2_000;
-
-/** The validation rule for the `acks` option. */
-export const acksRule = {
-  wanted: `"durable", "all" or an integer 1 … ${acksMax}`,
-  accepts: (value: unknown): value is Acks =>
-    value === "all" || value === "durable" || integer(1, acksMax).accepts(value),
-  got: shownForNumber,
-};
-
-export const whenSplitRule = {
-  wanted: '"serve" or "refuse"',
-  accepts: (value: unknown): value is WhenSplit => value === "serve" || value === "refuse",
-};
 
 /** The parts of a definition, which share one object with its options. */
 const parts = {

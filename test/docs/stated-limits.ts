@@ -2,7 +2,7 @@
 import { maxWatches } from "../../src/client/watches.ts";
 import { idempotencyKeyLengthMax } from "../../src/definition/calling/call-options.ts";
 import { operationsMax } from "../../src/definition/define-function.ts";
-import { acksMax } from "../../src/definition/function-options.ts";
+import { acksMax } from "../../src/definition/checks/shared-rules.ts";
 import { fieldsMax, kindDepthMax } from "../../src/definition/checks/shape.ts";
 import { functionsMax } from "../../src/definition/function-set.ts";
 import { timerDelayMsMax, timerIdLengthMax } from "../../src/definition/timers.ts";

@@ -4,7 +4,7 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { shownForNumber } from "../../model/shown.ts";
 import { readTraceparent } from "../../model/traceparent.ts";
-import { acksRule, whenSplitRule } from "../function-options.ts";
+import { acksRule, whenSplitRule } from "../checks/shared-rules.ts";
 import {
   boolean,
   checkOptions,

@@ -15,8 +15,12 @@ const fragmentBytes = 1024 * 1024;
  */
 const tags = { more: 0xf0, last: 0xf1 };
 
+/** What the codec of a link needs for fragments. It is passed in, so that clients do not carry it. */
+export const fragmenting = { cut: fragmentsOf, assembly: () => new FragmentAssembly() };
+export type Fragmenting = typeof fragmenting;
+
 /** Cuts a frame into fragments, which must be sent with nothing in between. */
-export function fragmentsOf(frame: Uint8Array): Uint8Array[] {
+function fragmentsOf(frame: Uint8Array): Uint8Array[] {
   const fragments = [];
   for (let from = 0; from < frame.length; from += fragmentBytes) {
     const to = from + fragmentBytes;
@@ -26,15 +30,16 @@ export function fragmentsOf(frame: Uint8Array): Uint8Array[] {
   return fragments;
 }
 
-export function isFragment(frame: Uint8Array): boolean {
-  return frame[0] === tags.more || frame[0] === tags.last;
-}
-
 /** Joins the fragments that arrive on one connection. */
 export class FragmentAssembly {
   #pieces: Uint8Array[] = [];
   /** The number of bytes received so far for the frame being reassembled. */
   byteCount = 0;
+
+  /** Whether a frame is a fragment. */
+  takes(frame: Uint8Array): boolean {
+    return frame[0] === tags.more || frame[0] === tags.last;
+  }
 
   /**
    * Adds a fragment. Returns the reassembled frame if this was its last fragment, otherwise

@@ -19,7 +19,7 @@ import { oversizedInput, readReply, writeCall } from "./call-codec.ts";
 import { closeCodes, type CloseAdvice } from "../close-codes.ts";
 import type { EncodedTable } from "./encoded-table.ts";
 import type { Agreed, Incoming, Outgoing } from "./field.ts";
-import { FragmentAssembly, fragmentedBytesMax, fragmentsOf, isFragment } from "./fragments.ts";
+import { fragmentedBytesMax, type FragmentAssembly, type Fragmenting } from "./fragments.ts";
 import { ReceiverNames, SenderNames } from "./link-names.ts";
 import { linkRules, type LinkKind, type LinkRules } from "../link-rules.ts";
 import type { Codecs, MessageCodec } from "./message-codecs.ts";
@@ -46,6 +46,8 @@ export interface FrameLimits {
   readonly afterWelcome: LinkKind;
   /** The codecs of the messages that this end supports. Clients omit those that only nodes need. */
   readonly codecs: Codecs;
+  /** The code for fragments, which only nodes need. */
+  readonly fragmenting?: Fragmenting;
 }
 
 /**
@@ -65,15 +67,17 @@ export class LinkEncoder {
   readonly #codecs: Codecs;
   /** The codec of replies, cached because most messages that a node writes are replies. */
   readonly #reply: MessageCodec;
+  readonly #fragmenting: Fragmenting | undefined;
   #rules: LinkRules = linkRules.greeting;
   readonly #sealed: Uint8Array[] = [];
   #sealedBytes = 0;
 
   /** @param agreed the negotiated protocol version, shared with this connection's decoder */
-  constructor({ codecs }: Pick<FrameLimits, "codecs">, agreed: Agreed = newestProtocol()) {
+  constructor({ codecs, fragmenting }: FrameLimits, agreed: Agreed = newestProtocol()) {
     const names = new SenderNames(linkRules.greeting);
     this.#to = { agreed, bytes: new ByteWriter(), names };
     this.#codecs = codecs;
+    this.#fragmenting = fragmenting;
     this.#reply = codecs.byType.reply;
   }
 
@@ -191,7 +195,8 @@ export class LinkEncoder {
 
   #seal(): void {
     const frame = this.#to.bytes.take();
-    for (const sealed of frame.length > this.#rules.frameBytesMax ? fragmentsOf(frame) : [frame]) {
+    const isWhole = frame.length <= this.#rules.frameBytesMax;
+    for (const sealed of isWhole ? [frame] : this.#fragmenting!.cut(frame)) {
       this.#sealed.push(sealed);
       this.#sealedBytes += sealed.length;
     }
@@ -205,7 +210,7 @@ export class LinkDecoder {
   readonly #call: MessageCodec;
   readonly #afterWelcome: LinkKind;
   #rules: LinkRules = linkRules.greeting;
-  #fragments: FragmentAssembly | undefined;
+  readonly #fragments: FragmentAssembly | undefined;
   #isDecoding = false;
   #advice: CloseAdvice | undefined;
 
@@ -220,6 +225,7 @@ export class LinkDecoder {
     this.#codecs = frameLimits.codecs;
     this.#call = frameLimits.codecs.byType.call;
     this.#afterWelcome = frameLimits.afterWelcome;
+    this.#fragments = frameLimits.fragmenting?.assembly();
   }
 
   /** Sets the principal to which all further calls on this client link are attributed. */
@@ -249,8 +255,9 @@ export class LinkDecoder {
   decode(frame: Uint8Array, handler: (message: Message) => void): CloseAdvice | undefined {
     assert(!this.#isDecoding, "a frame arrived while another was being handled");
     if (frame.length > this.#rules.frameBytesMax) return tooLarge("frame", frame.length);
-    if (!isFragment(frame) || this.#rules.kind !== "data") return this.#decodeWhole(frame, handler);
-    const fragments = (this.#fragments ??= new FragmentAssembly());
+    const fragments = this.#fragments;
+    if (this.#rules.kind !== "data" || !fragments?.takes(frame))
+      return this.#decodeWhole(frame, handler);
     if (fragments.byteCount > fragmentedBytesMax + this.#rules.frameBytesMax)
       return tooLarge("frame", fragments.byteCount);
     const whole = fragments.add(frame);

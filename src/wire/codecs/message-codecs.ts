@@ -18,7 +18,6 @@ import type { Message } from "../messages.ts";
 import {
   cancelFields,
   changeFields,
-  primariesFields,
   snapshotFields,
   tableFields,
   unwatchFields,
@@ -68,7 +67,6 @@ export const sharedLayouts = {
   credentials: { token: text(limits.helloFrameBytesMax) },
   renew: {},
   table: tableFields,
-  primaries: primariesFields,
   watch: watchFields,
   unwatch: unwatchFields,
   snapshot: snapshotFields,

@@ -1,6 +1,6 @@
 /** The codecs for nodes: all messages, including those between nodes. */
 import { limits } from "../../model/limits.ts";
-import { formatStages } from "../messages.ts";
+import { formatStages, type Lead } from "../messages.ts";
 import {
   readCall,
   readFailure,
@@ -9,14 +9,21 @@ import {
   writeFailure,
   writeReply,
 } from "./call-codec.ts";
-import { bool, list, name, oneOf, varint, view } from "./field.ts";
+import { bool, list, name, oneOf, optional, struct, varint, view, type FieldsOf } from "./field.ts";
+import { fragmenting } from "./fragments.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
 import { sharedLayouts, tableOf, type Layouts } from "./message-codecs.ts";
 import { readReplication, writeReplication } from "./replication-fields.ts";
-import { functionsFields } from "./table-fields.ts";
+import { functionsFields, partitionsMax } from "./table-fields.ts";
 
 const livesMax = 65_536;
+
+const leadFields: FieldsOf<Lead> = {
+  partition: varint,
+  term: varint,
+  genesis: { absent: optional(name) },
+};
 
 export const nodeCodecs = tableOf({
   ...sharedLayouts,
@@ -37,10 +44,12 @@ export const nodeCodecs = tableOf({
   padding: { bytes: view },
   replication: { write: writeReplication, read: readReplication },
   functions: functionsFields,
+  primaries: { entries: list(struct(leadFields), partitionsMax) },
 } satisfies Layouts);
 
 export const nodeFrameLimits: FrameLimits = {
   maxFrameBytes: limits.nodeFrameBytesMax,
   afterWelcome: "data",
   codecs: nodeCodecs,
+  fragmenting,
 };

@@ -25,7 +25,6 @@ import type {
   ChangeMessage,
   FunctionEntry,
   FunctionsMessage,
-  PrimariesMessage,
   SnapshotMessage,
   TableMessage,
   UnwatchMessage,
@@ -34,7 +33,7 @@ import type {
 } from "../messages.ts";
 
 const membersMax = 65_535;
-const partitionsMax = 65_536;
+export const partitionsMax = 65_536;
 const ownersMax = 64;
 const functionsMax = 10_000;
 const operationsMax = 1_024;
@@ -85,16 +84,6 @@ export const functionsFields: FieldsOf<Omit<FunctionsMessage, "type">> = {
     struct<FunctionEntry>({ ...catalogueFields, internal: list(operation, operationsMax) }),
     functionsMax,
   ),
-};
-
-const leadFields: FieldsOf<Lead> = {
-  partition: varint,
-  term: varint,
-  genesis: { absent: optional(name) },
-};
-
-export const primariesFields: FieldsOf<Omit<PrimariesMessage, "type">> = {
-  entries: list(struct(leadFields), partitionsMax),
 };
 
 export const cancelFields: FieldsOf<Omit<CancelMessage, "type">> = { id: varint };
