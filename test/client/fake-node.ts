@@ -72,12 +72,12 @@ export class FakeNode {
   /** How calls are answered; by default with the number of calls so far. */
   answer: (call: CallMessage) => Answer = () => ({ value: encodeValue(this.calls.length) });
   readonly #cluster: FakeCluster;
-  readonly #node: VirtualNode;
+  readonly platform: VirtualNode;
 
   constructor(cluster: FakeCluster, name: string) {
     this.#cluster = cluster;
     this.name = name;
-    this.#node = cluster.time.node(name);
+    this.platform = cluster.time.node(name);
   }
 
   get address(): string {
@@ -85,10 +85,10 @@ export class FakeNode {
   }
 
   async start(): Promise<void> {
-    const transport = this.#cluster.network.transportFor(this.name, this.#node.input);
+    const transport = this.#cluster.network.transportFor(this.name, this.platform.input);
     await transport.listen({ port: 7400 }, (connection) => {
       const { channel, events } = MessageChannel.accept(connection, {
-        timers: this.#node.timers,
+        timers: this.platform.timers,
         limits: nodeFrameLimits,
         handlers: {
           message: (message) => {

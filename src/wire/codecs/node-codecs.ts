@@ -1,6 +1,6 @@
 /** The codecs for nodes: all messages, including those between nodes. */
 import { limits } from "../../model/limits.ts";
-import { formatStages, type Lead } from "../messages.ts";
+import { formatStages, type PrimariesMessage } from "../messages.ts";
 import {
   readCall,
   readFailure,
@@ -19,7 +19,7 @@ import { functionsFields, partitionsMax } from "./table-fields.ts";
 
 const livesMax = 65_536;
 
-const leadFields: FieldsOf<Lead> = {
+const leadFields: FieldsOf<PrimariesMessage["entries"][number]> = {
   partition: varint,
   term: varint,
   genesis: { absent: optional(name) },

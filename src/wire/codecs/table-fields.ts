@@ -50,7 +50,6 @@ const version = text(versionBytesMax);
 
 type Member = TableMessage["members"][number];
 type PartitionOwners = TableMessage["owners"][number];
-type Lead = PrimariesMessage["entries"][number];
 
 const catalogueFields: FieldsOf<CatalogueEntry> = {
   name: operation,
