@@ -54,7 +54,6 @@ import { StallWatch } from "../runtime/links/stall-watch.ts";
 import { MemoryWatch } from "../runtime/partitions/memory-watch.ts";
 import { Announcer } from "../runtime/diagnostics/announcer.ts";
 import { ClockWatch } from "../runtime/diagnostics/clock-watch.ts";
-import { DiskWatch } from "../runtime/diagnostics/disk-watch.ts";
 import { EventLog } from "../runtime/diagnostics/event-log.ts";
 import { PartitionNews } from "../runtime/diagnostics/partition-news.ts";
 import { ReplicationWatch } from "../runtime/diagnostics/replication-watch.ts";
@@ -151,7 +150,6 @@ export class NodeParts {
   readonly news: PartitionNews;
   readonly replicationWatch: ReplicationWatch;
   readonly clockWatch: ClockWatch;
-  readonly diskWatch: DiskWatch | undefined;
   /** This node's estimate of the cluster's time. */
   readonly clusterClock: ClusterClock;
   /** Whether a link to another node has ever been up. */
@@ -186,7 +184,6 @@ export class NodeParts {
     const startsAt = Math.max(platform.clock.wallNow(), (foundation.disk?.watermark ?? 0) + lagMs);
     this.clusterClock = new ClusterClock(platform.clock.now(), startsAt);
     this.clockWatch = this.#makeClockWatch();
-    this.diskWatch = this.#makeDiskWatch();
     this.replicationWatch = this.#makeReplicationWatch();
     this.links = this.#makeLinks();
     this.format = new ClusterFormat({
@@ -462,11 +459,6 @@ export class NodeParts {
     const { platform, identity } = this.foundation;
     const { clusterClock, events } = this;
     return new ClockWatch({ self: identity.id, clock: platform.clock, clusterClock, events });
-  }
-
-  #makeDiskWatch(): DiskWatch | undefined {
-    const { disk, platform } = this.foundation;
-    return disk && new DiskWatch(disk, platform.logger);
   }
 
   #makeReplicationWatch(): ReplicationWatch {

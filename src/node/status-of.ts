@@ -92,12 +92,11 @@ function keysStatus({ partitions: { budget } }: NodeParts): KeysStatus {
 
 function diskStatus({
   foundation: { disk },
-  diskWatch,
   settings,
 }: NodeParts): Pick<NodeStatus, "disk" | "coldReads"> {
   if (disk === undefined) return {};
-  const { failure, figures, path } = disk;
-  const problem = failure === undefined ? diskWatch?.report : { problem: failure.message };
+  const { failure, hang, figures, path } = disk;
+  const problem = failure === undefined ? hang : { problem: failure.message };
   return {
     disk: { folder: path, bytes: figures.bytes, ...problem },
     ...(settings.coldKeys && { coldReads: disk.coldReads }),

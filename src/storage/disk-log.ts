@@ -140,10 +140,6 @@ export class DiskLog {
   /** The running write loop, which resolves when the backlog is empty or the log has stopped. */
   #writing: Promise<void> | undefined;
   #writingBytes = 0;
-  /** When each group that is not on disk yet got its first record, oldest first. */
-  #unsyncedAts: number[] = [];
-  /** The number of the last group in `#unsyncedAts`. */
-  #timedGroup = -1;
   #groupCount = 0;
   #syncedBytes = 0;
   #syncMs = 0;
@@ -234,10 +230,6 @@ export class DiskLog {
     const length = this.#backlog.add(partition, bytes, kind, this.#mark);
     this.#lastAddress = this.#backlog.endAddress - lengthOf(bytes);
     this.#cleaning.note(partition, length, kind, this.#backlog.openGroup);
-    if (this.#timedGroup !== this.#backlog.openGroup) {
-      this.#timedGroup = this.#backlog.openGroup;
-      this.#unsyncedAts.push(this.#options.platform.clock.now());
-    }
     if (kind !== "plain" || this.#backlog.bytes >= this.#sizes.groupBytes) this.hurry();
     this.#writing ??= this.#write(this.#writer);
     // One huge record says nothing about the speed of the disk.
@@ -331,15 +323,6 @@ export class DiskLog {
   hurry(): void {
     this.#urgentMark = this.#mark;
     this.#endLinger?.();
-  }
-
-  /**
-   * The age of the oldest record that is not on disk yet; `undefined` if none waits, as after a
-   * failure. A pause of the process counts too, so a high age alone does not prove the disk at fault.
-   */
-  get unsyncedMs(): number | undefined {
-    const oldestAt = this.#unsyncedAts[0];
-    return oldestAt === undefined ? undefined : this.#options.platform.clock.now() - oldestAt;
   }
 
   /** Whether the disk is falling behind the appends. No images should be written meanwhile. */
@@ -514,7 +497,6 @@ export class DiskLog {
     this.#syncedBytes += group.bytes;
     this.#syncMs += clock.now() - startedAt;
     if (this.#writer !== writer) return;
-    this.#unsyncedAts.shift();
     const unneeded = this.#cleaning.synced(group.number);
     if (this.#replacement !== undefined) {
       if (!this.#cleaning.isComplete) return;
@@ -553,7 +535,6 @@ export class DiskLog {
     const writer = this.#writer;
     this.#writer = undefined;
     this.#backlog.clear();
-    this.#unsyncedAts = [];
     this.#endLinger?.();
     // If a write is in progress, the write loop closes the file afterwards.
     // eslint-disable-next-line @typescript-eslint/prefer-nullish-coalescing -- the condition is the point here

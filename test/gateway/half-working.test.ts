@@ -74,7 +74,7 @@ async function withDisks() {
   return { cluster, time: cluster.time, log, start, node, deposit };
 }
 
-test("a disk that hangs is reported until it syncs again, unlike a slow, idle or paused one", async (t) => {
+test("a disk that hangs is reported until it syncs again, unlike a slow, idle or paused one", async () => {
   const { cluster, time, log, node, deposit } = await withDisks();
   const disk = cluster.disks.get("b")!;
   const ofDisk = () => log.filter((line) => line.includes("hangs"));
@@ -91,18 +91,14 @@ test("a disk that hangs is reported until it syncs again, unlike a slow, idle or
   await time.sleep(60_000);
   assert.deepEqual(ofDisk(), []);
 
-  // The next write takes a minute.
-  disk.callMsMax = 60_000;
-  const random = t.mock.method(disk, "random", () => 1);
+  disk.hang();
   await deposit();
-  await time.sleep(100);
-  random.mock.restore();
-  disk.callMsMax = 2;
   await time.sleep(25_000);
   const { doctor, status, healthy } = await ask(time, node("a"));
   for (const said of [doctor, status]) assert.match(said, /^b cannot write .* hangs: .* 2\d s$/m);
   assert.deepEqual(healthy, [false, false]);
   assert.equal(await metric(time, node("b"), "disk_failing"), 1);
+  disk.resume();
   await time.sleep(40_000);
   assert.match(ofDisk().join("\n"), /^b: the disk hangs: .*\nb: the disk no longer hangs$/);
   assert.deepEqual((await ask(time, node("a"))).healthy, [true, true]);

@@ -436,33 +436,3 @@ test("a record that is damaged or unreadable throws an error that names its file
   stage.disk.problem = "EIO";
   assert.throws(() => registers.readPlaces(), /0+1\.segment .* input\/output error/);
 });
-
-test("the log knows the age of its oldest unsynced record", async () => {
-  const { time, disk } = new Stage();
-  const platform = time.node("a");
-  const folder = new VirtualFolder(disk, platform);
-  const ages: (number | undefined)[] = [];
-  const log: DiskLog = new DiskLog({
-    folder,
-    platform,
-    sizes: { ...logSizes, groupBytes: 10 },
-    onSynced: () => void ages.push(log.unsyncedMs),
-    onFailed: () => {},
-  });
-  await time.settled(log.read(() => assert.fail("there is nothing")));
-  assert.equal(log.unsyncedMs, undefined);
-  disk.callMsMax = 1_000_000;
-  const startedAt = time.now;
-  log.append(0, new Uint8Array(20));
-  await time.sleep(100);
-  log.append(0, new Uint8Array(20));
-  await time.sleep(50);
-  assert.equal(Math.round(log.unsyncedMs!), 150);
-  await time.run({ condition: () => ages.length === 1 });
-  assert.equal(Math.round(ages[0]!), Math.round(time.now - startedAt - 100));
-  await time.run({ condition: () => ages.length === 2 });
-  assert.equal(ages[1], undefined);
-  log.append(0, new Uint8Array(20));
-  log.giveUp();
-  assert.equal(log.unsyncedMs, undefined);
-});

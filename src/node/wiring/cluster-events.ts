@@ -42,7 +42,6 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
     },
     secondPassed: () => {
       parts.clockWatch.look();
-      parts.diskWatch?.look();
       parts.memory.look();
       parts.stalls.look();
       parts.detours.look();

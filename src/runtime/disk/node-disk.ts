@@ -230,11 +230,6 @@ export class NodeDisk {
     return this.#log.figures;
   }
 
-  /** The age of the oldest write that is not on disk yet, if there is one. */
-  get unsyncedMs(): number | undefined {
-    return this.#log.unsyncedMs;
-  }
-
   /** The port through which copies read their cold keys; `undefined` without `coldKeys`. */
   get cold(): ColdReader | undefined {
     return this.#host.hasColdKeys ? this.#reader : undefined;
@@ -249,14 +244,28 @@ export class NodeDisk {
     return this.#stalledLookCount >= timing.diskHangsMs / 1_000;
   }
 
+  /** What operators are told while the disk hangs: its writes neither end nor fail. */
+  get hang(): { readonly problem: string; readonly advice: string } | undefined {
+    if (!this.#hangs) return undefined;
+    return {
+      problem: `the disk hangs: a write to ${this.path} has waited for ${this.#stalledLookCount} s`,
+      advice:
+        "check the disk, and stop no other node until it works: durable calls need a majority that can write",
+    };
+  }
+
   /**
    * Is called every second, and reports a disk that hangs as failing, so that nobody waits for it.
    * The log is kept, and goes on where it stopped. Counting calls leaves out the pauses of the process.
    */
   look(): void {
-    if (!this.isWritable || this.#syncedMark >= this.#log.lastMark) return;
+    const { isWritable } = this;
+    if (!(isWritable || this.#hangs) || this.#syncedMark >= this.#log.lastMark) return;
     this.#stalledLookCount += 1;
-    if (this.#hangs) this.#events!.changed(storageFailure(this.path, { code: "ETIMEDOUT" }));
+    const { hang } = this;
+    if (!isWritable || hang === undefined) return;
+    this.#options.platform.logger.error(hang.problem, { advice: hang.advice });
+    this.#events!.changed(storageFailure(this.path, { code: "ETIMEDOUT" }));
   }
 
   /** Whether keys can be evicted now, which needs `coldKeys` and a disk that works. */
@@ -427,7 +436,10 @@ export class NodeDisk {
     const hasHung = this.#hangs;
     this.#stalledLookCount = 0;
     if (this.#failure !== undefined) this.#recovered();
-    else if (hasHung) this.#events?.changed(undefined);
+    else if (hasHung) {
+      this.#options.platform.logger.info("the disk no longer hangs");
+      this.#events?.changed(undefined);
+    }
     this.#tell();
     if (this.#imageTimer === undefined) this.#writeImages();
   }
