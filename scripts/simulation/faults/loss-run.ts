@@ -107,13 +107,13 @@ export class LossRun {
     lost: readonly number[],
   ): Promise<void> {
     const returns = this.#returns;
-    const after = contentsOf(this.#cluster.running());
+    // A key that has begun empty is stored without state if others follow it.
+    const after = new Map([...contentsOf(this.#cluster.running())].filter(hasState));
     const aside = await this.#cluster.time.settled(this.#keysAside());
     const { partitions } = this.#any.parts;
     const mayBeEmpty = this.#setting.scenario.bucket === undefined && returns !== "before";
-    for (const [name, state] of before) {
-      const isBlank = Object.keys(state as object).length === 0;
-      if (isBlank || name.startsWith("latticework.") || this.#expiring.has(name)) continue;
+    for (const [name, state] of [...before].filter(hasState)) {
+      if (name.startsWith("latticework.") || this.#expiring.has(name)) continue;
       const isLost = lost.includes(partitions.partitionOf(name));
       const isGone = isLost && mayBeEmpty && (returns !== "meanwhile" || !after.has(name));
       const isRight = isDeepStrictEqual(isGone ? undefined : state, after.get(name));
@@ -272,4 +272,8 @@ export class LossRun {
 function knowsAsMissing(node: LatticeNode, id: NodeId): boolean {
   const status = node.parts.cluster.members.get(id)?.status;
   return status === "dead" || status === "left" || node.status().unheard?.includes(id) === true;
+}
+
+function hasState([, state]: readonly [EntityName, unknown]): boolean {
+  return Object.keys(state as object).length > 0;
 }
