@@ -50,10 +50,12 @@ export const certificateFeature = (
     },
     metrics: () => {
       const found = expiry();
-      if (found === undefined) return [];
       const help =
         "time until the TLS certificate, or one of its chain, expires; negative after that";
-      const value = Math.floor((found.expiresAt - clock.wallNow()) / 1_000);
+      // Without a certificate the metric has no sample, so that no alert fires.
+      const value = found
+        ? Math.floor((found.expiresAt - clock.wallNow()) / 1_000)
+        : new Map<string, number>();
       return [{ name: "certificate_remaining_seconds", help, value }];
     },
   } satisfies Hooks;
