@@ -68,6 +68,7 @@ export type { Demand, NodeDemand } from "../views/nodes-wanted.ts";
 export type {
   CodeStatus,
   ColdReadStatus,
+  CertificateStatus,
   DiskStatus,
   KeysStatus,
   MemberState,

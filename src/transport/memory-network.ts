@@ -117,6 +117,7 @@ export class MemoryNetwork {
    * Drops large frames from one host to another, as a link with a wrong MTU does. TCP keeps data in
    * order, so a connection stands still in that direction from its first frame above `bytesMax` on.
    * Other connections, also new ones, pass their small frames. `heal` ends the fault.
+   * @internal
    */
   dropLargeFrames(from: string, to: string, bytesMax = 1400): void {
     this.#path(from, to).dropFramesAbove(bytesMax);
@@ -128,6 +129,7 @@ export class MemoryNetwork {
    * number of connections silenced.
    * @param index selects one of the connections, counted from 0 in the order in which they were
    *   accepted. Without it, all are silenced.
+   * @internal
    */
   silence(a: string, b: string, index?: number): number {
     const between = [...this.#ends.values()].filter(

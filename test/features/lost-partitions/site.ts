@@ -35,7 +35,7 @@ export const recoveries = [
 
 type SiteOptions = Partial<SimulatedClusterOptions> & { readonly hasBucket?: boolean };
 
-export type Site = Awaited<ReturnType<typeof setUp>>;
+type Site = Awaited<ReturnType<typeof setUp>>;
 
 export async function setUp({ hasBucket = true, functions, ...options }: SiteOptions = {}) {
   const gate = { isOpen: true };
