@@ -62,6 +62,8 @@ const needs: readonly Need[] = [
   [(s) => s.isPatient && s.faults[0] === "bridge", /^live-primary/],
   [(s) => s.faultEveryMs > 4_000 && s.buggify.watermarkLagMs === undefined, /^reaped-/],
   [(s) => s.motionCallCount > 35, /^relays-/],
+  [(s) => s.hasLoneFaults, /^stalling-|^silent-|^slowness-/],
+  [(s) => s.hasDisks, /^slowness-/],
   [(s) => s.faults.includes("wedge"), /^owner-set/],
   [(s) => s.serveShare > 0.5, /^fork/],
   [(s) => s.weights.send > 0 && s.buggify.settledMin !== undefined, /^senders-/],
