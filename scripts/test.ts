@@ -42,6 +42,7 @@ const unitFlags = [
 ];
 const slowestCount = 10;
 const knownNeeds = [
+  "busybox",
   "caddy",
   "chromium",
   "deno",

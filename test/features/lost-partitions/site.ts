@@ -35,8 +35,6 @@ export const recoveries = [
 
 type SiteOptions = Partial<SimulatedClusterOptions> & { readonly hasBucket?: boolean };
 
-type Site = Awaited<ReturnType<typeof setUp>>;
-
 export async function setUp({ hasBucket = true, functions, ...options }: SiteOptions = {}) {
   const gate = { isOpen: true };
   const inbox = defineFunction({
