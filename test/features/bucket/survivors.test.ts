@@ -296,3 +296,17 @@ test("a replacement that stops while it is stranded says that changes are not sa
   await bank.stop(["x"]);
   assert.match(bank.node("x").failure?.message ?? "", /changes since .* could not be saved/);
 });
+
+test("a node that stops just after it has found the owners again reports no lost changes", async () => {
+  const bank = await halved();
+  await bank.start(["c"]);
+  bank.cluster.network.split(["a"], ["c"]);
+  await bank.until("c is stranded", () => !bank.isReady("c"));
+  await bank.time.sleep(20_000);
+  bank.cluster.network.heal();
+  const { members } = bank.node("c").parts.cluster;
+  await bank.time.run({ condition: () => members.get("a")?.status === "alive" });
+  assert.equal(bank.isReady("c"), false, "c has not heard from the coordinator yet");
+  await bank.stop(["c"]);
+  assert.equal(bank.node("c").failure?.message, undefined);
+});

@@ -6,6 +6,7 @@ import { hasStayingPeer } from "../../../runtime/cluster/living.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Keeper } from "../../../runtime/keeper.ts";
 import type { HeldCuts } from "../../backup/held-cuts.ts";
+import { survey } from "../aside/survivors.ts";
 import type { BucketStatus } from "../bucket-status.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { silenceMs } from "../starting/founder.ts";
@@ -295,10 +296,18 @@ export class Member {
       return this.#uploadCount > 0 || clock.now() < latest;
     });
     warning.cancel();
-    // The nodes that stay cannot save either.
-    if (!isLast) return this.isStranded ? this.#outcome() : "stay";
+    // If the nodes that stay are stranded, they cannot save either.
+    if (!isLast) return (await this.#isStillStranded()) ? this.#outcome() : "stay";
     this.#answers.end(this.#news.end);
     return this.#outcome();
+  }
+
+  /** Asks the nodes again, because an owner may have come back since the last news. */
+  async #isStillStranded(): Promise<boolean> {
+    if (!this.isStranded) return false;
+    const { isStranded } = await survey(this.#runtime);
+    if (!this.hasEnded) this.#news = { ...this.#news, isStranded };
+    return this.isStranded;
   }
 
   get #changes(): string {
