@@ -64,8 +64,8 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
  */
 export interface Flow {
   /**
-   * Whether outgoing data for the process is still queued. If so, a missing reply is no sign of
-   * failure, and another snapshot would only queue behind the first.
+   * Whether outgoing data for the process is still queued or on its way. If so, a missing reply is
+   * no sign of failure, and another snapshot would only queue behind the first.
    */
   isSending(to: ProcessId): boolean;
   /** When a piece of an image of this partition last left or reached this process. */

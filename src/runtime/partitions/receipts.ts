@@ -12,8 +12,8 @@
  * If all answers of a batch wait for disks anyway, its receipt is deferred, and shares a frame with
  * the follower's `synced`.
  */
-import type { ProcessId } from "../../model/ids.ts";
-import type { Timer, Timers } from "../../platform/platform.ts";
+import type { PartitionId, ProcessId } from "../../model/ids.ts";
+import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 import type { Receipt, ReplicationMessage } from "../../wire/replication-messages.ts";
 
 type Entries = ReplicationMessage["entries"];
@@ -21,9 +21,13 @@ type Entries = ReplicationMessage["entries"];
 interface Batch {
   readonly number: number;
   readonly entries: Entries;
+  /** When the batch was sent, or when the one before it got its receipt, if that was later. */
+  awaitedAt: number;
 }
 
 const noEntries: Entries = [];
+/** If a process sends no receipt for this long, its open batches may have been lost. */
+export const underWayMsMax = 10_000;
 
 /** Whether a batch holds pieces of a long message. Those are never mixed with other messages. */
 export function arePieces(entries: Entries): boolean {
@@ -36,7 +40,12 @@ export function arePieces(entries: Entries): boolean {
  */
 export class OpenBatches {
   readonly #open = new Map<ProcessId, Batch[]>();
+  readonly #clock: Pick<Clock, "now">;
   #count = 0;
+
+  constructor(clock: Pick<Clock, "now">) {
+    this.#clock = clock;
+  }
 
   /**
    * Builds a replication message from `entries`. If they include a delta or a piece, the batch is numbered and
@@ -45,7 +54,7 @@ export class OpenBatches {
   open(to: ProcessId, entries: Entries): ReplicationMessage {
     if (!arePieces(entries) && !entries.some(({ message }) => message.type === "delta"))
       return { entries };
-    const batch = { number: ++this.#count, entries };
+    const batch = { number: ++this.#count, entries, awaitedAt: this.#clock.now() };
     const open = this.#open.get(to);
     if (open === undefined) this.#open.set(to, [batch]);
     else open.push(batch);
@@ -59,7 +68,20 @@ export class OpenBatches {
   close(from: ProcessId, number: number): Entries {
     const open = this.#open.get(from) ?? [];
     while ((open[0]?.number ?? Infinity) < number) open.shift();
-    return open[0]?.number === number ? open.shift()!.entries : noEntries;
+    if (open[0]?.number !== number) return noEntries;
+    const { entries } = open.shift()!;
+    if (open.length > 0) open[0].awaitedAt = this.#clock.now();
+    return entries;
+  }
+
+  /**
+   * Whether messages of the partition are still on their way to the process. The buffers of a slow
+   * link hold many seconds of data without being full.
+   */
+  isUnderWay(to: ProcessId, partition: PartitionId): boolean {
+    const open = this.#open.get(to) ?? [];
+    if (this.#clock.now() >= (open[0]?.awaitedAt ?? -Infinity) + underWayMsMax) return false;
+    return open.some(({ entries }) => entries.some((entry) => entry.partition === partition));
   }
 
   drop(process: ProcessId): void {

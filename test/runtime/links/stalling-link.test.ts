@@ -94,6 +94,22 @@ test("a link that needs a minute for one frame is kept", async () => {
   await end();
 });
 
+test("a narrow link is not filled with snapshots of what is already on its way", async () => {
+  const { cluster, keys, write, end } = await formed(6);
+  const [valueBytes, writeCount] = [20_000, 10];
+  cluster.network.setLink("a", "c", { delayMs: () => 5, bytesPerMs: 10 });
+  const data = cluster.node("c").parts.links.link("a")!.data!;
+  const before = data.receivedBytes!;
+  for (let count = 0; count < writeCount; count++) {
+    await cluster.settled(write(keys[0]!, String(count).repeat(valueBytes)));
+    await cluster.sleep(3_000);
+  }
+  await cluster.sleep(60_000);
+  const copies = (data.receivedBytes! - before) / (valueBytes * writeCount);
+  assert.ok(copies >= 1 && copies < 1.2, `each value crossed the link ${copies} times`);
+  await end();
+});
+
 test("a node that is frozen is not reported as a stalled link", async () => {
   const { cluster, keys, write, warnings, end } = await formed(4);
   const { platform } = cluster.nodes.get("c")!;

@@ -8,6 +8,7 @@ import {
   deferredMsMax,
   OpenBatches,
   OwedReceipts,
+  underWayMsMax,
 } from "../../../src/runtime/partitions/receipts.ts";
 import type { Entity } from "../../../src/state/entity.ts";
 import type { ReplicationMessage } from "../../../src/wire/replication-messages.ts";
@@ -28,7 +29,7 @@ function stage(isWritable = true) {
   const time = new VirtualTime({ seed: 1 });
   const log: string[] = [];
   const sent: ReplicationMessage[] = [];
-  const batches = new OpenBatches();
+  const batches = new OpenBatches({ now: () => 0 });
   const replicas = [0, 1, 2, 3].map((partition) => ({
     prefetch: () => 0,
     peek: () => undefined,
@@ -121,4 +122,19 @@ test("a follower without a working disk defers no receipt", () => {
   const { incoming, sent } = stage(false);
   incoming.receive("a#1", { entries: [delta(0, true)], batch: 1 }, 0);
   assert.equal(sent.length, 1);
+});
+
+test("a batch is under way while receipts keep coming, and may be lost once they stop", () => {
+  let now = 0;
+  const batches = new OpenBatches({ now: () => now });
+  const first = batches.open("b#1", [delta(0)]);
+  batches.open("b#1", [delta(1)]);
+  const underWay = () => [0, 1, 2].filter((partition) => batches.isUnderWay("b#1", partition));
+  now += underWayMsMax - 1;
+  assert.deepEqual(underWay(), [0, 1]);
+  batches.close("b#1", first.batch!);
+  now += underWayMsMax - 1;
+  assert.deepEqual(underWay(), [1]);
+  now += 1;
+  assert.deepEqual(underWay(), []);
 });
