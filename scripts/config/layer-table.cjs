@@ -69,7 +69,7 @@ exports.layers = {
   "platform/browser": { imports: [] },
   "platform/virtual": { imports: ["platform/node"] },
   codec: { imports: ["model"], ...pure },
-  definition: { imports: ["model"], ...pure },
+  definition: { imports: ["model", "codec/same-value"], ...pure },
   wire: { imports: ["model", "codec"], ...pure },
   ring: { imports: ["model", "codec"], ...pure },
   "ring/candidates": { imports: [], libraries: ["hashring", "@noble/hashes"], ...pure },

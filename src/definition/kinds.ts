@@ -3,6 +3,9 @@
  * clients can import them without any CRDT code. `state/` implements them.
  */
 import type { Value } from "../model/value.ts";
+import type { StandardSchema } from "./checks/standard-schema.ts";
+import { initialOfRecord, initialOfRegister } from "./checks/value-schema.ts";
+import { isStandardSchema } from "./handler.ts";
 import type { RowKey, Table, TableView } from "./table.ts";
 import type { IfUntyped } from "./untyped.ts";
 
@@ -11,6 +14,8 @@ import type { IfUntyped } from "./untyped.ts";
  */
 export interface Kind<Live, View, Plain> {
   readonly kind: KindName;
+  /** Checks each value that is written to the field, and completes each value that is read. */
+  readonly schema?: StandardSchema | undefined;
   readonly "~live"?: Live;
   readonly "~view"?: View;
   readonly "~plain"?: Plain;
@@ -64,8 +69,9 @@ export interface RegisterView<T> {
   readonly value: T;
 }
 /** A single replicated value. The last write wins, ordered by hybrid time and then by writer. */
-export interface Register<T> extends RegisterView<T> {
-  set(value: T): void;
+export interface Register<T, In = T> extends RegisterView<T> {
+  /** @throws LatticeError `invalid_argument` if the register's schema rejects the value */
+  set(value: In): void;
 }
 
 export interface RecordView<T> {
@@ -78,7 +84,8 @@ export interface RecordView<T> {
 export interface RecordOf<T> extends RecordView<T> {
   /**
    * Replaces the given fields. Those that are left out or `undefined` stay as they are.
-   * @throws LatticeError `invalid_argument` for a field that the initial value lacks
+   * @throws LatticeError `invalid_argument` for a field that the initial value lacks, or if the
+   *   record's schema rejects the record as it would become
    */
   update(changes: { readonly [K in keyof T]?: T[K] | undefined }): void;
 }
@@ -119,8 +126,9 @@ export interface MapOf<Live, Plain> extends MapView<Plain> {
   clear(): void;
 }
 /** A map of plain values, in which the last write to each key wins. */
-export interface ValueMap<V> extends MapView<V> {
-  set(key: string, value: V): void;
+export interface ValueMap<V, In = V> extends MapView<V> {
+  /** @throws LatticeError `invalid_argument` if the map's schema rejects the value */
+  set(key: string, value: In): void;
   delete(key: string): void;
   clear(): void;
 }
@@ -186,7 +194,7 @@ export interface Document<T> extends DocumentView<T> {
 
 export type CounterKind = Kind<Counter, CounterView, number>;
 export type ExtremeKind = Kind<Extreme, ExtremeView, number | undefined>;
-export type RegisterKind<T> = Kind<Register<T>, RegisterView<T>, T> & {
+export type RegisterKind<T, In = T> = Kind<Register<T, In>, RegisterView<T>, T> & {
   readonly default: T;
 };
 export type RecordKind<T> = Kind<RecordOf<T>, RecordView<T>, T> & { readonly default: T };
@@ -197,10 +205,14 @@ export type SetKind<T> = Kind<SetOf<T>, SetView<T>, readonly T[]>;
 export type MapKind<L, P> = Kind<MapOf<L, P>, MapView<P>, Readonly<Record<string, P>>> & {
   readonly of: Kind<L, unknown, P>;
 };
-export type ValueMapKind<V> = Kind<ValueMap<V>, MapView<V>, Readonly<Record<string, V>>>;
+export type ValueMapKind<V, In = V> = Kind<
+  ValueMap<V, In>,
+  MapView<V>,
+  Readonly<Record<string, V>>
+>;
 /** The descriptor that `crdt.table()` returns. A watch of the whole state sees only its size. */
-export type TableKind<V, K = RowKey> = Kind<
-  Table<V, K>,
+export type TableKind<V, K = RowKey, In = V> = Kind<
+  Table<V, K, In>,
   TableView<V, K>,
   { readonly size: number }
 > & { readonly kind: "table" };
@@ -213,6 +225,17 @@ export type ListKind<T> = Kind<List<T>, ListView<T>, readonly T[]> & { readonly 
 export type DocumentKind<T> = Kind<Document<T>, DocumentView<T>, Partial<T>> & {
   readonly kind: "document";
 };
+
+/** A schema with the output `Out`. Its input `In` is inferred, unless the caller states `Out`. */
+type SchemaOf<Out, In> = StandardSchema<In, Out> | StandardSchema<unknown, Out>;
+
+/** Refuses the schema of a record with an optional field, which its output for `{}` would lack. */
+type WithDefaults<T> =
+  T extends Required<T>
+    ? unknown
+    : {
+        readonly error: "each field of a record needs a default, such as .nullable().default(null)";
+      };
 
 /** The descriptors that `crdt` has made. Users' own data may look the same, such as `{ kind: "text" }`. */
 export const declaredKinds = new WeakSet<object>();
@@ -239,10 +262,28 @@ function min(): ExtremeKind {
 function register(initial: string): RegisterKind<string>;
 function register(initial: number): RegisterKind<number>;
 function register(initial: boolean): RegisterKind<boolean>;
+/**
+ * Declares a single value that must fit a Standard Schema.
+ * @param initial the value until the first write; by default, the schema's output for `undefined`
+ * @throws LatticeError `invalid_argument` if there is no initial value, or the schema rejects it
+ */
+function register<T, In = T>(
+  schema: SchemaOf<T, In>,
+  initial?: NoInfer<T | In>,
+): RegisterKind<T, T | Exclude<In, undefined>>;
 function register<T>(initial: T): RegisterKind<T>;
-function register(initial: Value): RegisterKind<Value> {
-  return declared({ kind: "register", default: initial });
+function register(first: unknown, initial?: unknown): RegisterKind<unknown> {
+  if (!isStandardSchema(first)) return declared({ kind: "register", default: first });
+  return declared({ kind: "register", schema: first, default: initialOfRegister(first, initial) });
 }
+/**
+ * Declares an object that must fit a Standard Schema, and whose fields are written and merged one by
+ * one. Its fields and initial value are the schema's output for `{}`.
+ * @throws LatticeError `invalid_argument` unless each field has a default
+ */
+function record<T extends object>(
+  schema: StandardSchema<unknown, T> & NoInfer<WithDefaults<T>>,
+): RecordKind<T>;
 /**
  * Declares an object whose fields are written and merged one by one.
  * @param initial every field, with the value that it has until it is written; `null` if it has none
@@ -258,8 +299,11 @@ function register(initial: Value): RegisterKind<Value> {
  * });
  * ```
  */
-function record<T extends object>(initial: T & NoInfer<Required<T>>): RecordKind<T> {
-  return declared({ kind: "record", default: initial });
+// eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would infer `T` from both
+function record<T extends object>(initial: T & NoInfer<Required<T>>): RecordKind<T>;
+function record(first: object): RecordKind<unknown> {
+  if (!isStandardSchema(first)) return declared({ kind: "record", default: first });
+  return declared({ kind: "record", schema: first, default: initialOfRecord(first) });
 }
 /** Declares a boolean. `wins` decides between concurrent changes; by default enabling wins. */
 function flag(options: { readonly wins?: "enable" | "disable" | undefined } = {}): FlagKind {
@@ -271,6 +315,8 @@ function set<T>(): SetKind<T> {
 }
 /** Declares a map of plain values, in which the last write to each key wins. */
 function map<V>(): ValueMapKind<V>;
+/** Declares a map of plain values, each of which must fit a Standard Schema. */
+function map<V, In = V>(schema: SchemaOf<V, In>): ValueMapKind<V, V | Exclude<In, undefined>>;
 // Maps cannot hold texts. This overload makes such a state fail to compile.
 function map(of: TextKind): {
   readonly error: "a map cannot hold texts: use one key of the function per text";
@@ -283,15 +329,32 @@ function map(of: { readonly kind: "table" }): {
 };
 /** Declares a map whose entries have the kind `of`, as in `crdt.map(crdt.counter())`. */
 function map<L, V, P>(of: Kind<L, V, P>): MapKind<L, P>;
-function map(of?: Kind<unknown, unknown, unknown>): unknown {
+function map(of?: object): unknown {
+  if (isStandardSchema(of)) return declared({ kind: "value-map", schema: of });
   return declared(of === undefined ? { kind: "value-map" } : { kind: "map", of });
 }
+/**
+ * Declares rows that must fit a Standard Schema. Rows that were stored without a column are read
+ * with its default.
+ * @example
+ * ```ts
+ * import { crdt } from "latticework";
+ * import { z } from "zod";
+ *
+ * const Day = z.object({ up: z.int(), pingMin: z.number().default(0) });
+ * const state = { days: crdt.table<z.output<typeof Day>, number>(Day) };
+ * ```
+ */
+function table<V, K extends RowKey = RowKey, In = V>(
+  schema: SchemaOf<V, In>,
+): TableKind<V, K, V | Exclude<In, undefined>>;
 /**
  * Declares rows with values of type `V`, sorted by keys of type `K`. A table merges like a map, but
  * is read by ranges, and the tables of one key hold up to 64 MiB.
  */
-function table<V = Value, K extends RowKey = RowKey>(): TableKind<V, K> {
-  return declared({ kind: "table" });
+function table<V = Value, K extends RowKey = RowKey>(): TableKind<V, K>;
+function table(schema?: StandardSchema): TableKind<unknown> {
+  return declared({ kind: "table", ...(isStandardSchema(schema) && { schema }) });
 }
 /** Declares a text whose concurrent edits merge character by character. */
 function text(): TextKind {

@@ -81,12 +81,13 @@ export interface TableView<V, K = RowKey> extends Omittable<PagedRows<V, K>> {
 }
 
 /** Rows that are sorted by key. The last write to each row wins. */
-export interface Table<V, K = RowKey> extends TableView<V, K> {
+export interface Table<V, K = RowKey, In = V> extends TableView<V, K> {
   /**
    * Adds or replaces a row.
-   * @throws LatticeError `too_large` if the call writes more than 1 MiB of rows
+   * @throws LatticeError `too_large` if the call writes more than 1 MiB of rows;
+   *   `invalid_argument` if the table's schema rejects the value
    */
-  set(key: Readonly<K>, value: V): void;
+  set(key: Readonly<K>, value: In): void;
   delete(key: Readonly<K>): void;
   clear(): void;
 }

@@ -10,7 +10,7 @@ export class DataError extends LatticeError {
   readonly #path: InputIssue["path"] | undefined;
 
   constructor(
-    code: Extract<ErrorCode, "invalid_argument" | "too_large">,
+    code: Extract<ErrorCode, "invalid_argument" | "too_large" | "handler_error">,
     place: string | undefined,
     problem: string,
     path?: InputIssue["path"],

@@ -39,6 +39,8 @@ export type FindingType =
   | "unindexed"
   | "migrate-failed"
   | "index-failed"
+  /** The schema of a field rejects a stored value, even after `migrate`. */
+  | "misfit"
   /** A stored value has another type than the new initial value, even after `migrate`. */
   | "mistyped";
 

@@ -7,6 +7,7 @@ import { isEmpty, plainOfRoot } from "./documents/values.ts";
 import type { Entity } from "./entity.ts";
 import { kindOf, sharedFieldKey } from "./crdt/field-tag.ts";
 import { plainOfNode, recordOf, type RecordFields } from "./crdt/plain-node.ts";
+import { withSchemas } from "./schemas.ts";
 import type { AnyKind } from "./drafts/draft-node.ts";
 import { stateShape, type FieldShape } from "./drafts/state-shape.ts";
 
@@ -20,6 +21,21 @@ export function plainOf<S extends Shape>(entity: Entity, shape: S): Plain<S> {
   return recordOf(
     fields.map((field) => [field.name, plainOfField(entity, field)]),
   ) as unknown as Plain<S>;
+}
+
+/**
+ * Like `plainOf`, with the defaults of the fields' schemas.
+ * @param only the name of the one field to read, if not all are wanted
+ * @throws DataError `handler_error` if a schema rejects a stored value
+ */
+export function watchedOf(entity: Entity, shape: Shape, only?: string): RecordFields {
+  const fields = stateShape(shape).fields.filter(({ name }) => name === (only ?? name));
+  const entries = fields.map((field) => {
+    const plain = plainOfField(entity, field);
+    const site = { entityName: entity.name, kind: field.kind, path: field.path };
+    return [field.name, plain === undefined ? undefined : withSchemas(site, plain)] as const;
+  });
+  return recordOf(entries) as RecordFields;
 }
 
 /**

@@ -2,13 +2,14 @@
  * The stored fields of records that the running code does not declare. Like any other removed field,
  * they are left out of exports, and survive an import, so that a rollback finds them.
  */
-import type { MapKind, Shape } from "../definition/kinds.ts";
+import type { Shape } from "../definition/kinds.ts";
 import type { Value } from "../model/value.ts";
 import { asCell, asDict, presentIn, type StateNode } from "./crdt/dict-node.ts";
 import { initialFields, plainOfCell, recordOf } from "./crdt/plain-node.ts";
 import type { AnyKind } from "./drafts/draft-node.ts";
 import { stateShape } from "./drafts/state-shape.ts";
 import type { Entity } from "./entity.ts";
+import { innerOf } from "./schemas.ts";
 import type { Fields } from "./whole-state.ts";
 
 /** Whether any record of an entity holds a field that `shape` does not declare. */
@@ -54,8 +55,4 @@ function undeclaredIn(record: AnyKind, node: StateNode | undefined) {
 
 function holdsRecords(kind: AnyKind): boolean {
   return kind.kind === "map" ? holdsRecords(innerOf(kind)) : kind.kind === "record";
-}
-
-function innerOf(map: AnyKind): AnyKind {
-  return (map as MapKind<unknown, unknown>).of;
 }

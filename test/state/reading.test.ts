@@ -5,7 +5,7 @@ import { sameValue } from "../../src/codec/same-value.ts";
 import type { Value } from "../../src/model/value.ts";
 import { LayeredMap } from "../../src/state/crdt/layered-map.ts";
 import { storeValue } from "../../src/state/crdt/stored-value.ts";
-import { copyOf } from "../../src/state/drafts/copies.ts";
+import { copyOf } from "../../src/model/copy-value.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { changesOf, name, perform, turn, writers, type TurnDraft } from "./histories.ts";
 

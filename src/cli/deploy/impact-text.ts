@@ -9,6 +9,7 @@ import type { Invocation } from "../verb.ts";
 const failures: readonly FindingType[] = [
   "migrate-failed",
   "index-failed",
+  "misfit",
   "unindexed",
   "outdated",
 ];
@@ -73,6 +74,8 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
       return `${name}.index.${detail} fails for ${keys}: an index holds numbers, booleans and texts of up to ${limits.indexTextLengthMax} characters`;
     case "index-failed":
       return `${name}: index fails for ${keys}, which find and total leave out: ${detail}`;
+    case "misfit":
+      return `${name}.state.${detail}: the schema rejects stored values in ${keys}, and reading them fails`;
     case "mistyped":
       return `${name}.state.${detail}, in ${keys}. Unless the code expects that, add a field with a new name instead, and fill it in migrate`;
   }
@@ -80,6 +83,7 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
 
 function linesOf(name: string, { key, error, before, after }: KeyExample): readonly string[] {
   const title = `${name}/${key}`;
-  if (before === undefined) return [error === undefined ? title : `${title}: ${error}`];
+  if (error !== undefined) return [error.startsWith(`${title} `) ? error : `${title}: ${error}`];
+  if (before === undefined) return [title];
   return [title, `  before ${JSON.stringify(before)}`, `  after  ${JSON.stringify(after)}`];
 }

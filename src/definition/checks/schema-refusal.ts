@@ -30,7 +30,7 @@ export function schemaRefusal(found: readonly SchemaIssue[], name: string): Latt
 }
 
 /** Keeps only the path and the message, because libraries add the input and their own objects. */
-function plainIssue({ path, message }: SchemaIssue): InputIssue {
+export function plainIssue({ path, message }: SchemaIssue): InputIssue {
   const keys = Array.from(path ?? [], (part) => (typeof part === "object" ? part.key : part));
   return {
     path: keys.map((key) => (Number.isSafeInteger(key) ? Number(key) : plainText(key))),

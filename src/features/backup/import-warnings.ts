@@ -5,7 +5,7 @@
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { MapKind, RegisterKind } from "../../definition/kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
-import { initialFields, type RecordFields } from "../../state/crdt/plain-node.ts";
+import { initialFields } from "../../state/crdt/plain-node.ts";
 import type { AnyKind } from "../../state/drafts/draft-node.ts";
 import { contradiction, valueTypeOf } from "../../state/initial-types.ts";
 import type { LazyEntry } from "./state-entry.ts";
@@ -37,15 +37,17 @@ function typeWarnings(kind: AnyKind, value: unknown, path: string): string[] {
     const { of } = kind as MapKind<unknown, unknown>;
     return Object.values(value as object).flatMap((item) => typeWarnings(of, item, `${path}.*`));
   }
-  if (kind.kind === "record") return fieldWarnings(initialFields(kind), value as object, path);
-  if (kind.kind !== "register") return [];
+  if (kind.kind === "record") return fieldWarnings(kind, value as object, path);
+  if (kind.kind !== "register" || kind.schema !== undefined) return [];
   return valueWarnings((kind as RegisterKind<unknown>).default, value, path);
 }
 
 /** A line may come from another version of the code, so the fields that a record lacks are stored too. */
-function fieldWarnings(initial: RecordFields, given: object, path: string): string[] {
+function fieldWarnings(record: AnyKind, given: object, path: string): string[] {
+  const initial = initialFields(record);
   return Object.entries(given).flatMap(([name, value]) => {
-    if (Object.hasOwn(initial, name)) return valueWarnings(initial[name], value, `${path}.${name}`);
+    if (Object.hasOwn(initial, name))
+      return record.schema ? [] : valueWarnings(initial[name], value, `${path}.${name}`);
     const field = quote(name) + didYouMean(name, Object.keys(initial));
     return `${path} has no field ${field}: it is stored, but hidden until the record declares it`;
   });

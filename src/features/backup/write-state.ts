@@ -41,6 +41,7 @@ import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-
 import type { PartRows } from "../../state/whole-tables.ts";
 import { codeFunction } from "../deploy/code-store.ts";
 import { claimsFromPlain, hasClaims } from "../unique/claims.ts";
+import { checkSchemas } from "./import-schemas.ts";
 import { warningsFor } from "./import-warnings.ts";
 import { bytesOf, importedTables } from "./imported-rows.ts";
 import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
@@ -200,7 +201,9 @@ async function checkedKey(
   // An empty state deletes its key, which a version or its old claims would keep alive.
   if (Object.keys(state.fields).length + tables.length === 0)
     return { state: { ...state, about: [...state.about!, claimsField] }, tables };
-  return { state: withVersion(state, entry), tables, warnings: warningsFor(definition, entry) };
+  const versioned = withVersion(state, entry);
+  const misfits = await checkSchemas(definition, entry, { fields: state.fields, tables }, platform);
+  return { state: versioned, tables, warnings: [...warningsFor(definition, entry), ...misfits] };
 }
 
 function withClaims(state: WholeState, entry: LazyEntry): WholeState {

@@ -11,8 +11,10 @@ import { hybridTicksPerMs, hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import { Entity } from "../../state/entity.ts";
 import { eventBytes, type Feed } from "../../state/envelope/feed.ts";
-import { plainOf } from "../../state/plain.ts";
-import { plainBroughtUp } from "../migration/migration.ts";
+import type { Draft } from "../../state/draft.ts";
+import { DataError } from "../../model/data-error.ts";
+import { watchedOf } from "../../state/plain.ts";
+import { broughtUp } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
@@ -56,8 +58,8 @@ export function readEvents(turn: Turn, after: unknown, services: EventServices):
 }
 
 /**
- * Builds a gap event's data: the number of missed events, and the state unless it is too large. The
- * turn must not have changed the state.
+ * Builds a gap event's data: the number of missed events, and the state unless it is too large or
+ * cannot be read. The turn must not have changed the state.
  */
 export function gapOf(
   { draft, operation }: Turn,
@@ -68,19 +70,26 @@ export function gapOf(
   const hasExpired = entity.hasExpired(hybridTimeToMs(hybridTime));
   const visible = hasExpired ? Entity.create(entity.name) : entity;
   const state = stateOf(visible, operation.function);
-  return values.encode(state).length > gapStateBytesMax ? { missed } : { missed, state };
+  const fits = state !== undefined && values.encode(state).length <= gapStateBytesMax;
+  return fits ? { missed, state } : { missed };
 }
 
 /**
- * Returns an entity's migrated state, or its stored state if `migrate` fails, so that events keep
- * flowing.
+ * Returns an entity's migrated state. So that events keep flowing, it returns the stored state if
+ * `migrate` fails, and `undefined` if a schema rejects a value.
  */
-function stateOf(entity: Entity, registered: RegisteredFunction): Value {
-  const stored = (): Value => plainOf(entity, registered.shape) as Value;
+function stateOf(entity: Entity, registered: RegisteredFunction): Value | undefined {
+  let migrated: Draft | undefined;
   try {
-    return plainBroughtUp(entity, registered) ?? stored();
+    migrated = broughtUp(entity, registered);
   } catch {
-    return stored();
+    // Calls and watches of the key report the failure.
+  }
+  try {
+    return (migrated?.plain() ?? watchedOf(entity, registered.shape)) as Value;
+  } catch (error) {
+    if (DataError.is(error)) return undefined;
+    throw error;
   }
 }
 

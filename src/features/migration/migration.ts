@@ -11,7 +11,6 @@ import { noop } from "../../model/empty.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { isSharedKind } from "../../model/documents.ts";
-import type { Value } from "../../model/value.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import {
@@ -91,20 +90,17 @@ export function migrationSite({ name }: Entity): CodeSite {
 }
 
 /**
- * Returns an entity's migrated state as plain values, without storing it, or `undefined` if it
+ * Returns a draft with an entity's migrated state, which is not stored, or `undefined` if the entity
  * needs no migration.
  * @throws as `migrate` does
  */
-export function plainBroughtUp(
-  entity: Entity,
-  registered: Migrated,
-): Readonly<Record<string, Value>> | undefined {
+export function broughtUp(entity: Entity, registered: Migrated): Draft | undefined {
   const { shape, code } = registered;
   if (!code.migrates) return undefined;
   const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
   if (draft.outdatedSince === undefined) return undefined;
   migrate(draft, entity, registered);
-  return draft.plain() as Readonly<Record<string, Value>>;
+  return draft;
 }
 
 /**

@@ -29,6 +29,7 @@ export function readRows(context: TurnContext, input: unknown): Value {
     const { table, range } = isRecord(input) ? input : {};
     const name = checkTable(turn.operation.function, table);
     if (!isRecord(range)) throw invalid("rows", "range must be an object");
+    turn.draft!.readAsStored();
     const page = pageOf(turn.draft!.view[name] as TableView<Value>, range);
     const warning = turn.draft!.boundWarning;
     return warning === undefined ? page : { ...page, warning };

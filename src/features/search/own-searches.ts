@@ -14,7 +14,7 @@ import { TransientMap } from "../../platform/transient-map.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Requester } from "../../runtime/operations.ts";
-import { copyOf } from "../../state/drafts/copies.ts";
+import { copyOf } from "../../model/copy-value.ts";
 import { runsQuery } from "./pages/pages.ts";
 
 const retryMs = 100;

@@ -70,7 +70,7 @@ export class WatchServer {
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
-    const { boot, platform, follow, defects } = runtime;
+    const { boot, platform, follow } = runtime;
     const tag = `${boot.toString(36)}${platform.ids.unique().slice(0, 6)}`;
     this.tag = tag;
     this.#forwarded = new ForwardedWatches({ tag, follow, send: this.#send });
@@ -80,7 +80,7 @@ export class WatchServer {
       tag,
       encode: encodeValue,
       read: (name, field) => state.read(name, field),
-      failed: (error) => defects.note(error),
+      failed: (error) => state.failureOf(error),
       abandoned: (selection) => this.tracked.forget(selection),
     });
     this.#queries = new WatchedQueries(runtime, {

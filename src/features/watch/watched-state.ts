@@ -1,15 +1,17 @@
 /** Reads a key's state as its watchers see it: migrated to the current version, and empty once expired. */
-import type { Shape } from "../../definition/kinds.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { FailedMigrations } from "../migration/failed-migrations.ts";
 import { migrationFeature } from "../migration/feature.ts";
-import { plainBroughtUp } from "../migration/migration.ts";
+import { broughtUp } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
+import { DataError } from "../../model/data-error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
-import { plainOf } from "../../state/plain.ts";
+import type { Draft } from "../../state/draft.ts";
+import { watchedOf } from "../../state/plain.ts";
 import { Entity } from "../../state/entity.ts";
+import type { WatchFailure } from "./subscriptions/watchers.ts";
 import type { WatchedExpiry } from "./watched-expiry.ts";
 
 export class WatchedState {
@@ -23,7 +25,10 @@ export class WatchedState {
     this.#failedMigrations = runtime.use(migrationFeature).failed;
   }
 
-  /** Reads one field, or all if `field` is "". */
+  /**
+   * Reads one field, or all if `field` is "".
+   * @throws DataError `handler_error` if a schema rejects a stored value
+   */
   read(name: EntityName, field: string): { value: Value; degraded: boolean } {
     const { registry, partitions, addresses } = this.#runtime;
     const { functionName, partition } = addresses.ofName(name);
@@ -31,10 +36,22 @@ export class WatchedState {
     const { shape } = registered;
     const { entity, degraded } = partitions.visible(partition, name);
     const shown = this.#expiry.show(entity) ?? Entity.create(name);
-    const wanted: Shape = field === "" ? shape : { [field]: shape[field]! };
-    const plain =
-      this.#broughtUp(shown, registered) ?? (plainOf(shown, wanted) as Record<string, Value>);
-    return { value: field === "" ? plain : (plain[field] ?? null), degraded };
+    const migrated = this.#broughtUp(shown, registered);
+    if (field === "")
+      return { value: (migrated?.plain() ?? watchedOf(shown, shape)) as Value, degraded };
+    const value = migrated ? migrated.plainOf(field) : watchedOf(shown, shape, field)[field];
+    return { value: value ?? null, degraded };
+  }
+
+  /** Reports what ends a watch. Returns what its watchers are told, unless it is a defect of the node. */
+  failureOf(error: unknown): WatchFailure | undefined {
+    const { platform, settings, defects } = this.#runtime;
+    if (!DataError.is(error)) {
+      defects.note(error);
+      return undefined;
+    }
+    logThrown(platform.logger, "a watch of state has ended", error);
+    return { code: error.code, message: settings.exposeErrors ? error.message : error.problem };
   }
 
   /**
@@ -42,12 +59,9 @@ export class WatchedState {
    * see the state as stored. If `migrate` throws, the error is only reported here, whereas a call
    * would fail.
    */
-  #broughtUp(
-    entity: Entity,
-    registered: RegisteredFunction,
-  ): Readonly<Record<string, Value>> | undefined {
+  #broughtUp(entity: Entity, registered: RegisteredFunction): Draft | undefined {
     try {
-      return plainBroughtUp(entity, registered);
+      return broughtUp(entity, registered);
     } catch (error) {
       const { logger } = this.#runtime.platform;
       logThrown(logger, `${entity.name} watch: migrate failed, so it shows older state`, error);

@@ -4,7 +4,7 @@
  */
 import type { Value } from "../../model/value.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
-import { copyOf } from "../../state/drafts/copies.ts";
+import { copyOf } from "../../model/copy-value.ts";
 
 /** When the remembered tokens exceed this total length, all are forgotten. */
 export const tokenBytesMax = 4 * 2 ** 20;

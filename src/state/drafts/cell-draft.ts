@@ -7,8 +7,9 @@ import { losesArguments, tooManyArguments } from "../../definition/calling/one-i
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
 import { seenInCell, type CellEntry } from "../crdt/cell-entry.ts";
-import { copyOf } from "./copies.ts";
+import { copyOf } from "../../model/copy-value.ts";
 import { asCell } from "../crdt/dict-node.ts";
+import { writtenWithSchema } from "../schemas.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { OperationList } from "./operation-list.ts";
@@ -66,13 +67,13 @@ export class CellDraft implements DraftNode {
 
   plain(): Value | undefined {
     if (this.#written !== undefined) return showValue(this.#written);
-    return plainOfCell(this.place.kind, this.#committed());
+    return this.place.readAll(plainOfCell(this.place.kind, this.#committed()));
   }
 
-  /** The register's stored value. Copy it before passing it to user code. */
+  /** The register's value. Copy it before passing it to user code. */
   stored(): Value {
     if (this.#written !== undefined) return this.#written;
-    return storedInRegister(this.place.kind, this.#committed());
+    return this.place.readAgain(storedInRegister(this.place.kind, this.#committed()));
   }
 
   handle(isWritable: boolean): Register<Value> | Flag | Extreme {
@@ -111,7 +112,7 @@ export class RegisterHandle implements Register<Value> {
     if (losesArguments(value, extra))
       throw tooManyArguments(label, "a register holds one value: for keys, use crdt.map()");
     const stored = storeValue(value, label);
-    this.#draft.write(stored);
+    this.#draft.write(writtenWithSchema(this.#draft.place, stored));
     scope.copies?.noteWrite?.(path, value, stored);
   }
 

@@ -10,6 +10,7 @@ import { unpairedSurrogateAt } from "../../model/names.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
 import { utf8Length } from "../../codec/utf8.ts";
+import { readWithSchema, withSchemas } from "../schemas.ts";
 import { Copies, type CopyTracker } from "./copies.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import type { Path } from "../operation.ts";
@@ -43,6 +44,8 @@ export class Place {
   readonly kind: AnyKind;
   readonly path: Path;
   readonly #container: Container | undefined;
+  /** The schema's output for the value that a handler has last read here, or at each key. */
+  #outputs: Map<string | undefined, readonly [stored: Value, output: Value]> | undefined;
 
   /**
    * Creates a location inside the map `container`, or of a top-level field if that is `undefined`.
@@ -62,6 +65,40 @@ export class Place {
     const key = this.path[this.path.length - 1]!;
     if (this.#container === undefined) return this.scope.committed(key);
     return this.#container.committedChild(key);
+  }
+
+  /**
+   * Returns a stored value as user code sees it, with the defaults of the field's schema. Copy the
+   * result before passing it on.
+   * @param key of the entry or row that holds the value
+   * @throws DataError `handler_error` if the schema rejects the value
+   */
+  read(stored: Value, key?: string): Value {
+    const { kind, scope } = this;
+    if (kind.schema === undefined || scope.reading === "stored") return stored;
+    return readWithSchema(this, stored, key, scope.reading === "lenient");
+  }
+
+  /** Like `read`, but returns the same object while the value stays, as `Copies` requires. */
+  readAgain(stored: Value, key?: string): Value {
+    if (this.kind.schema === undefined) return stored;
+    const known = this.#outputs?.get(key);
+    if (known?.[0] === stored) return known[1];
+    const output = this.read(stored, key);
+    (this.#outputs ??= new Map()).set(key, [stored, output]);
+    return output;
+  }
+
+  /** Like `read`, for the plain value of all that is here, or of the map's entry at `key`. */
+  readAll<T extends Value | undefined>(plain: T, key?: string): T {
+    const { reading } = this.scope;
+    if (plain === undefined || reading === "stored") return plain;
+    return withSchemas(this, plain, { key, isLenient: reading === "lenient" }) as T;
+  }
+
+  /** The name of the entity, for error messages. */
+  get entityName(): string {
+    return this.scope.entity.name;
   }
 
   /** Tracks the copies of state values that the handler has read in this turn. */

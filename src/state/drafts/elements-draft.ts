@@ -8,8 +8,9 @@ import type { Value } from "../../model/value.ts";
 import { canonicalKey } from "../crdt/canonical-key.ts";
 import { entryGrowth } from "./cell-draft.ts";
 import { seenInCell, winner } from "../crdt/cell-entry.ts";
-import { copyOf } from "./copies.ts";
+import { copyOf } from "../../model/copy-value.ts";
 import { asCell, asDict, type DictNode, type StateNode } from "../crdt/dict-node.ts";
+import { writtenWithSchema } from "../schemas.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
@@ -161,6 +162,11 @@ export class ElementsDraft implements DraftNode {
 
   /** All fields of a record, with this turn's changes. Copy them before passing them to user code. */
   fields(): RecordFields {
+    return this.place.readAgain(this.storedFields()) as RecordFields;
+  }
+
+  /** Like `fields`, but without running the record's schema. */
+  storedFields(): RecordFields {
     const committed = storedInRecord(this.place.kind, asDict(this.place.committed()));
     if (this.#changes === undefined) return committed;
     const fields = { ...committed };
@@ -172,7 +178,7 @@ export class ElementsDraft implements DraftNode {
     const change = this.#changes?.get(key);
     if (change !== undefined) return change.value;
     const cell = asCell(node ?? this.#committed()?.get(key));
-    return cell === undefined ? undefined : winner(cell).value;
+    return cell === undefined ? undefined : this.place.readAgain(winner(cell).value, key);
   }
 
   /**
@@ -285,7 +291,7 @@ export class ValueMapHandle implements ValueMap<Value> {
     scope.checkWritable(this.#isWritable);
     this.#draft.place.checkKey(key);
     const stored = storeValue(value, `${label}.${key}`);
-    this.#draft.write(key, stored);
+    this.#draft.write(key, writtenWithSchema(this.#draft.place, stored, key));
     scope.copies?.noteWrite?.([...path, key], value, stored);
   }
 

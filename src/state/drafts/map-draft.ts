@@ -3,7 +3,7 @@
  */
 import type { MapKind, MapOf, RegisterView } from "../../definition/kinds.ts";
 import type { Value } from "../../model/value.ts";
-import { copyOf } from "./copies.ts";
+import { copyOf } from "../../model/copy-value.ts";
 import { winner } from "../crdt/cell-entry.ts";
 import { asCell, asDict, isPresent, type DictNode, type StateNode } from "../crdt/dict-node.ts";
 import { Place, type AnyKind, type Container, type DraftNode } from "./draft-node.ts";
@@ -64,7 +64,9 @@ export class MapDraft implements DraftNode, Container {
     const child = this.#children?.get(key);
     if (child !== undefined) return child.isPresent ? child.plain() : undefined;
     const node = this.committedChild(key);
-    return isPresent(node) ? plainOfNode(this.#childKind, node) : undefined;
+    return isPresent(node)
+      ? this.place.readAll(plainOfNode(this.#childKind, node), key)
+      : undefined;
   }
 
   /** A copy of the value under `key`, which is safe to pass to user code. */
@@ -141,7 +143,7 @@ export class MapDraft implements DraftNode, Container {
 
   #copyOfRegister(key: string, isWritable: boolean): Value | undefined {
     if (!this.has(key)) return undefined;
-    if (this.#children?.has(key) !== true) {
+    if (this.#children?.has(key) !== true && this.#childKind.schema === undefined) {
       const stored = winner(asCell(this.committedChild(key))!).value;
       if (!isWritable || typeof stored !== "object") return copyOf(stored);
     }

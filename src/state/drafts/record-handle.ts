@@ -9,7 +9,8 @@ import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
 import { initialFields, type RecordFields } from "../crdt/plain-node.ts";
 import { storeValue } from "../crdt/stored-value.ts";
-import { copyOf } from "./copies.ts";
+import { copyOf } from "../../model/copy-value.ts";
+import { writtenWithSchema } from "../schemas.ts";
 import type { Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 
@@ -17,6 +18,7 @@ import { guardHandles } from "./field-handle.ts";
 interface Entries {
   readonly place: Place;
   fields(): RecordFields;
+  storedFields(): RecordFields;
   write(key: string, value: Value): void;
 }
 
@@ -52,8 +54,9 @@ export class RecordHandle implements RecordOf<RecordFields> {
       throw place.refusal(`update takes an object of the fields to change, not ${typeOf(changes)}`);
     const fields = Object.entries(checked as RecordFields);
     for (const [name] of fields) this.#checkName(name, initialFields(place.kind));
+    const outputs = this.#withSchema(checked);
     for (const [name, value] of fields) {
-      this.#draft.write(name, value);
+      this.#draft.write(name, outputs[name]!);
       place.scope.copies?.noteWrite?.(
         [...place.path, name],
         (changes as RecordFields)[name],
@@ -72,6 +75,14 @@ export class RecordHandle implements RecordOf<RecordFields> {
     return copyOf(this.#fields()) as RecordFields;
   }
 
+  /** Checks the record as it would become, and returns what to store for the changed fields. */
+  #withSchema(changes: RecordFields): RecordFields {
+    const { place } = this.#draft;
+    if (place.kind.schema === undefined) return changes;
+    const output = writtenWithSchema(place, { ...this.#draft.storedFields(), ...changes });
+    return { ...changes, ...(output as RecordFields) };
+  }
+
   #fields(): RecordFields {
     this.#draft.place.scope.checkReadable();
     return this.#draft.fields();
@@ -83,7 +94,8 @@ export class RecordHandle implements RecordOf<RecordFields> {
       throw place.refusal(`get takes a field's name, not ${typeOf(name)}; .value has all fields`);
     if (Object.hasOwn(known, name)) return;
     const field = quote(name) + didYouMean(name, Object.keys(known));
-    throw place.refusal(`the record has no field ${field}; leave it out, or add it to crdt.record`);
+    const way = place.kind.schema ? "give it a default in the schema" : "add it to crdt.record";
+    throw place.refusal(`the record has no field ${field}; leave it out, or ${way}`);
   }
 }
 guardHandles(RecordHandle, "use update({ field: value }) on a record");

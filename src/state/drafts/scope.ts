@@ -30,6 +30,11 @@ export class Scope {
   /** The user's code that uses this scope, and the name of its handler or query. */
   code: Code | undefined = undefined;
   handler: string | undefined = undefined;
+  /**
+   * How a value is read if its field has a schema. `migrate` is `lenient`: it gets a value that the
+   * schema rejects as it is stored. An operator reads every value as it is `stored`.
+   */
+  reading: "checked" | "lenient" | "stored" = "checked";
   /** The size of this turn's changes to tables; made when first needed. */
   tableBudgetIfAny: TableBudget | undefined;
   /** Describes the first bound on a table in this turn that had the wrong type. */

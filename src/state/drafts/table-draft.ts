@@ -26,7 +26,8 @@ import {
   type Range,
 } from "../tables/row-range.ts";
 import { TableNode } from "../tables/table-node.ts";
-import { copyOf } from "./copies.ts";
+import { copyOf } from "../../model/copy-value.ts";
+import { writtenWithSchema } from "../schemas.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { OperationList } from "./operation-list.ts";
@@ -217,7 +218,8 @@ export class TableDraft implements DraftNode {
     const { writer, sequence, value: held } = winner(cell);
     const known = isTracked ? this.#read.get(key) : undefined;
     if (known?.writer === writer && known.sequence === sequence) return known.value;
-    const value = decoded === undefined ? decodeValue(held as Uint8Array) : held;
+    const stored = decoded === undefined ? decodeValue(held as Uint8Array) : held;
+    const value = this.place.read(stored, key);
     if (isTracked && typeof value === "object") this.#read.set(key, { writer, sequence, value });
     return value;
   }
@@ -316,7 +318,7 @@ export class TableHandle implements Table<Value> {
       throw tableRefusal(this.#name, "set takes a row key and a value; write set([a, b], value)");
     const draft = this.#writable();
     const [row, stored] = [encodeRowKey(key, this.#name), storeValue(value, this.#name)];
-    draft.change(row, stored);
+    draft.change(row, writtenWithSchema(draft.place, stored, row));
     draft.place.scope.copies?.noteWrite?.([...draft.place.path, row], value, stored);
   }
 

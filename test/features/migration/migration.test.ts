@@ -7,11 +7,7 @@ import type { AnyFunction } from "../../../src/definition/function-definition.ts
 import { crdt, type Register } from "../../../src/definition/kinds.ts";
 import type { Migrate } from "../../../src/definition/migration.ts";
 import type { LatticeError } from "../../../src/model/error.ts";
-import {
-  migrate,
-  plainBroughtUp,
-  tryMigration,
-} from "../../../src/features/migration/migration.ts";
+import { migrate, broughtUp, tryMigration } from "../../../src/features/migration/migration.ts";
 import { Registry } from "../../../src/runtime/registry/registry.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import type { Entity } from "../../../src/state/entity.ts";
@@ -290,13 +286,13 @@ test("watchers see the state as queries do", () => {
     new Registry({ account }).find("account"),
   );
   const { digest } = entity;
-  assert.deepEqual(plainBroughtUp(entity, registered!), {
+  assert.deepEqual(broughtUp(entity, registered!)!.plain(), {
     cents: 200,
     total: 2,
     calls: 2,
     lines: { old: 2 },
   });
-  assert.equal(plainBroughtUp(entity, plain!), undefined);
+  assert.equal(broughtUp(entity, plain!), undefined);
   assert.equal(entity.digest, digest);
 });
 

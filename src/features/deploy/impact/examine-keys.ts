@@ -50,6 +50,8 @@ export async function examineKeys(
       while (copies.length > 0) {
         if (walkPacer.mustWait()) await walkPacer.wait(plan.functionName);
         const done = copies.splice(0, trial?.trySome(copies, platform) ?? copies.length);
+        // A key is finished even if time is up, because the next turn would begin it again.
+        if (done.length === 0) continue;
         for (const copy of done) noteStored(copy, plan, next, findings);
         keyCount += done.length;
         left.set(partition, splitEntityName(done.at(-1)!.name).key);

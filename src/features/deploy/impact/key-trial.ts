@@ -1,4 +1,7 @@
-/** Runs new code's `migrate` and `index` on copies of keys, and interrupts code that does not end. */
+/**
+ * Runs new code's `migrate`, `index` and schemas on copies of keys, and interrupts code that does
+ * not end.
+ */
 import { createContext, Script } from "node:vm";
 import { valueToJson } from "../../../codec/value-json.ts";
 import type { Shape } from "../../../definition/kinds.ts";
@@ -21,11 +24,19 @@ import { computeValues } from "../../search/indexed-values.ts";
 import { loadMsMax } from "../load-bundle.ts";
 import { deployedFrameOf } from "../stack-traces.ts";
 import type { Findings } from "./findings.ts";
+import { findMisfits } from "./misfits.ts";
 
 /** A key gets its function's deadline, but at least this long, as it does from the watchdog. */
 const keyMsMin = 5_000;
 const shownLengthMax = 200;
 const shownRowsMax = 2;
+
+/** The finding for a failure of each part of the code, and the part's name in messages. */
+const codeNames = {
+  "migrate-failed": "migrate",
+  "index-failed": "index",
+  misfit: "a schema",
+} satisfies Partial<Record<FindingType, string>>;
 
 export class KeyTrial {
   /** Set once the code had to be interrupted. No more keys are tried then. */
@@ -36,7 +47,9 @@ export class KeyTrial {
   readonly #context = createContext();
   readonly #script = new Script("run()");
   #key = "";
-  #failure: FindingType = "migrate-failed";
+  #failure: keyof typeof codeNames = "migrate-failed";
+  /** The trial of the first key in the list, if it has taken more than one slice of time. */
+  #begun: Iterator<undefined, void> | undefined;
 
   constructor(registered: RegisteredFunction, retyped: readonly TypedPlace[], findings: Findings) {
     this.#registered = registered;
@@ -45,29 +58,31 @@ export class KeyTrial {
   }
 
   /**
-   * Tries copies from the start of a list for one slice of time, and returns how many. They share
-   * one time limit, because each limit starts a thread.
+   * Tries copies from the start of a list for one slice of time, and returns how many are done,
+   * which may be none. They share one time limit, because each limit starts a thread.
    */
   trySome(copies: readonly Entity[], { clock }: Runtime["platform"]): number {
     const timeout = Math.min(Math.max(keyMsMin, this.#registered.settings.deadlineMs), loadMsMax);
     const untilAt = clock.now() + sliceMs;
     let count = 0;
     this.#context["run"] = (): void => {
-      do this.#try(copies[count++]!);
-      while (count < copies.length && clock.now() < untilAt);
+      do {
+        this.#begun ??= this.#try(copies[count]!);
+        if (this.#begun.next().done === true) [this.#begun, count] = [undefined, count + 1];
+      } while (count < copies.length && clock.now() < untilAt);
     };
     try {
       this.#script.runInContext(this.#context, { timeout });
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
-      const code = this.#failure === "migrate-failed" ? "migrate" : "index";
-      this.danger = `${code} did not end within ${timeout / 1_000} s for one key`;
+      count += 1;
+      this.danger = `${codeNames[this.#failure]} did not end within ${timeout / 1_000} s for one key`;
       this.#findings.note(this.#failure, "interrupted", () => ({ key: this.#key }));
     }
     return count;
   }
 
-  #try(copy: Entity): void {
+  *#try(copy: Entity): Generator<undefined, void> {
     this.#key = splitEntityName(copy.name).key;
     try {
       this.#failure = "migrate-failed";
@@ -78,6 +93,10 @@ export class KeyTrial {
       if (reason !== undefined) this.#failed(error);
       for (const name of unindexed)
         this.#findings.note("unindexed", name, () => ({ key: this.#key }));
+      this.#failure = "misfit";
+      yield* findMisfits(migrated, this.#registered.shape, (field, { message }) =>
+        this.#note(field, message),
+      );
     } catch (error) {
       this.#failed(error);
     }
@@ -99,18 +118,23 @@ export class KeyTrial {
 
   #failed(error: unknown): void {
     const kind = error instanceof LatticeError ? error.code : "thrown";
-    this.#findings.note(this.#failure, `${kind} ${deployedFrameOf(error) ?? ""}`.trim(), () => ({
+    this.#note(`${kind} ${deployedFrameOf(error) ?? ""}`.trim(), messageOf(error));
+  }
+
+  #note(detail: string, message: string): void {
+    this.#findings.note(this.#failure, detail, () => ({
       key: this.#key,
-      error: shortened(readableText(messageOf(error)), 2 * shownLengthMax),
+      error: shortened(readableText(message), 2 * shownLengthMax),
     }));
   }
 }
 
 /** An entity's written fields as JSON, with the first rows of tables, and long values cut short. */
 function excerptOf(entity: Entity, shape: Shape): unknown {
-  const { view } = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime });
+  const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime });
+  draft.readAsStored();
   const fields = Object.entries(writtenOf(entity, shape)).map(([name, plain]) => {
-    const table = shape[name]!.kind === "table" ? (view[name] as Rows) : undefined;
+    const table = shape[name]!.kind === "table" ? (draft.view[name] as Rows) : undefined;
     const json = valueToJson(
       table ? { size: table.size, first: table.range({ limit: shownRowsMax }) } : plain,
     );

@@ -3,6 +3,7 @@ import { isInternalName } from "../../../runtime/registry/internal-name.ts";
 import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
 import { removedRecordFields, type RecordField } from "../../../state/filled-fields.ts";
 import { retypedPlaces, type TypedPlace } from "../../../state/initial-types.ts";
+import { hasSchema } from "../../../state/schemas.ts";
 import { isSameCode } from "./same-code.ts";
 
 /** What to look for in the keys of one function. */
@@ -16,7 +17,7 @@ export interface Plan {
   readonly dueVersion?: number | undefined;
   /** The new version, if it is below the running one. */
   readonly loweredVersion?: number | undefined;
-  /** The bundle whose `migrate` and `index` are tried. Without it, no user code runs. */
+  /** The bundle whose `migrate`, `index` and schemas are tried. Without it, no user code runs. */
   readonly bundleId?: string | undefined;
   readonly isMigrateChanged?: boolean;
   /** The places whose stored values are compared with their new initial values. */
@@ -42,18 +43,24 @@ export function deployPlans(before: Definitions, after: Definitions, id: string)
     const removals = removalsOf(name, before, after);
     const [old, next] = [before.get(name), after.get(name)];
     if (next === undefined) return removals;
-    const { migrate, index = {} } = next.definition;
+    const { migrate } = next.definition;
     const isCleanup = removals.removedFields.length > 0 || migrate === undefined;
     return {
       ...removals,
       dueVersion: isCleanup && old?.code.migrates === true ? old.code.version : undefined,
       loweredVersion: goesBack(old, next) ? next.code.version : undefined,
-      bundleId: migrate !== undefined || Object.keys(index).length > 0 ? id : undefined,
+      bundleId: hasCodeToTry(next) ? id : undefined,
       isMigrateChanged: hasNewMigrate(old, next),
       retyped: retypedPlaces(old?.shape ?? {}, next.shape),
     };
   });
   return plans.filter((plan) => hasImpact(plan) || comparesTypes(plan));
+}
+
+function hasCodeToTry({ shape, definition: { migrate, index = {} } }: RegisteredFunction): boolean {
+  return (
+    migrate !== undefined || Object.keys(index).length > 0 || Object.values(shape).some(hasSchema)
+  );
 }
 
 function comparesTypes({ retyped = [] }: Plan): boolean {

@@ -22,7 +22,7 @@ import type {
 } from "../../../runtime/turns/turn-request.ts";
 import type { TransactionPart } from "../../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../../runtime/turns/turn.ts";
-import { copyOf } from "../../../state/drafts/copies.ts";
+import { copyOf } from "../../../model/copy-value.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { valuesOf } from "../indexed-values.ts";
 import type { Indexes } from "../indexes.ts";

@@ -8,7 +8,7 @@ import type { NodeRequest } from "../../../runtime/operations.ts";
 import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import { plainBytes, resultOf } from "../../../runtime/turns/plain-result.ts";
 import { withoutStack } from "../../../runtime/turns/turn-failures.ts";
-import { copyOf } from "../../../state/drafts/copies.ts";
+import { copyOf } from "../../../model/copy-value.ts";
 import { isDivisible } from "../../watch/tracking/read-tags.ts";
 import {
   batchOperation,

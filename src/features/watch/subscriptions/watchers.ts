@@ -32,8 +32,11 @@ export interface WatchersOptions {
   readonly encode: (value: Value) => Uint8Array;
   /** The committed plain value of an entity, or of one field of it. */
   readonly read: (entity: EntityName, field: string) => Reading;
-  /** Reports an unexpected error that was thrown while computing a watched value. */
-  readonly failed: (error: unknown) => void;
+  /**
+   * Reports an error that was thrown while computing a watched value. It returns what to tell the
+   * watchers, unless the error was unexpected.
+   */
+  readonly failed: (error: unknown) => WatchFailure | void;
   /** Called when a selection has lost its last watcher. */
   readonly abandoned?: (selection: Selection) => void;
 }
@@ -368,8 +371,8 @@ export class Watchers {
         if (hasWork(selection)) this.#due.add(selection);
       } else if (selection.isStale) this.#compute(selection, effects);
     } catch (error) {
-      this.#options.failed(error);
-      this.#endSelection(selection, unpresentable, effects);
+      const why = { ...unpresentable, ...this.#options.failed(error) };
+      this.#endSelection(selection, why, effects);
     }
   }
 

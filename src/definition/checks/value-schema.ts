@@ -1,0 +1,166 @@
+/**
+ * Runs the schema of a state field on a value. Every node must read a stored value in the same way,
+ * at any time and as often as it likes. So a schema has to be synchronous, give the same output in
+ * every run, and leave its own output unchanged. Whenever it changes a value, it is tested for that.
+ */
+import { sameValue } from "../../codec/same-value.ts";
+import { isError, isPlainObject, isThenable } from "../../model/any-realm.ts";
+import { copyOf } from "../../model/copy-value.ts";
+import { DataError } from "../../model/data-error.ts";
+import { noop } from "../../model/empty.ts";
+import { LatticeError, type InputIssue } from "../../model/error.ts";
+import { checkValue } from "../../model/value-check.ts";
+import type { Value } from "../../model/value.ts";
+import { plainIssue } from "./schema-refusal.ts";
+import type { SchemaResult, StandardSchema } from "./standard-schema.ts";
+
+/** Why a schema has no usable output for a value. */
+export class Misfit {
+  /** Where in the value the trouble is, and what the schema says about it. This may quote data. */
+  readonly issue: InputIssue | undefined;
+  /** What is wrong with the schema itself, if the value is not to blame. This never quotes data. */
+  readonly defect: string | undefined;
+
+  constructor(issue: InputIssue | undefined, defect?: string) {
+    this.issue = issue;
+    this.defect = defect;
+  }
+
+  /** Describes the issue, for a value that is called `name`. */
+  at(name: string): string {
+    if (this.issue === undefined) return name;
+    const { path, message } = this.issue;
+    return [name, ...path].join(".") + (message === "" ? "" : ` (${message})`);
+  }
+}
+
+const defects = {
+  promise:
+    "returns a promise, because it is asynchronous or has thrown; check stored values " +
+    "synchronously, and leave asynchronous checks to handler(schema, run)",
+  noValue: "has an output that cannot be stored; use numbers for times, and plain data otherwise",
+  changes:
+    "gives another output each time that it runs; use a constant default, and let the handler " +
+    "write values such as ctx.now()",
+  rejectsItself:
+    "rejects its own output; make each default and each result of a transform fit, as in " +
+    "z.email().nullable().default(null)",
+  changesAgain:
+    "changes its own output, and would do so at every read; use only transforms that can be " +
+    "repeated, such as trim, and make other changes in the handler",
+};
+
+/** Returns the schema's output for a value. That is `value` itself if the schema changes nothing. */
+export function outputOf(schema: StandardSchema, value: Value | undefined): Value | Misfit {
+  const first = run(schema, value);
+  if (first instanceof Misfit) return first;
+  if (value !== undefined && sameValue(value, first)) return value;
+  const output = storable(first);
+  if (output instanceof Misfit) return output;
+  const second = run(schema, output);
+  if (second instanceof Misfit)
+    return new Misfit(second.issue, second.defect ?? defects.rejectsItself);
+  const changed = differenceOf(output, second);
+  if (changed !== undefined) return new Misfit(changed, defects.changesAgain);
+  return changeBetweenRuns(schema, value, output) ?? output;
+}
+
+/** @throws LatticeError `invalid_argument` unless the schema's output for `{}` can begin a record */
+export function initialOfRecord(schema: StandardSchema): Value {
+  const example = 'crdt.record(z.object({ name: z.string().default("") }))';
+  const advice = `give each field a default, as in ${example}`;
+  const initial = initialOf(outputOf(schema, {}), "record", advice);
+  if (isPlainObject(initial) && Object.keys(initial).length > 0) return initial;
+  throw new LatticeError("invalid_argument", `crdt.record: the schema has no fields; ${advice}`);
+}
+
+/** @throws LatticeError `invalid_argument` unless the schema has an output for `given` */
+export function initialOfRegister(schema: StandardSchema, given: unknown): Value {
+  const initial = given === undefined ? undefined : checkValue(given, "crdt.register: initial");
+  const advice =
+    "give it an initial value that fits, as in crdt.register(z.int(), 0) or " +
+    "crdt.register(z.int().default(0))";
+  return initialOf(outputOf(schema, initial), "register", advice);
+}
+
+function initialOf(output: Value | Misfit, kind: string, advice: string): Value {
+  if (!(output instanceof Misfit)) return output;
+  const problem = output.defect === undefined ? advice : `the schema ${output.defect}`;
+  throw new LatticeError("invalid_argument", `crdt.${kind}: ${output.at("initial")}: ${problem}`);
+}
+
+/** Runs a schema once. It gets a copy, because a transform may change its input in place. */
+function run(schema: StandardSchema, value: Value | undefined): unknown {
+  let result: SchemaResult<unknown> | PromiseLike<unknown>;
+  try {
+    result = schema["~standard"].validate(value === undefined ? value : copyOf(value));
+  } catch (error) {
+    return new Misfit(plainIssue({ message: isError(error) ? error.message : "it has thrown" }));
+  }
+  if (isThenable(result)) {
+    result.then(undefined, noop);
+    return new Misfit(undefined, defects.promise);
+  }
+  if (result.issues === undefined) return result.value;
+  const [first] = result.issues;
+  return new Misfit(first && plainIssue(first));
+}
+
+/** Returns a copy of an output that shares nothing with the schema's defaults. */
+function storable(output: unknown): Value | Misfit {
+  if (output === undefined) return new Misfit({ path: [], message: "the output is undefined" });
+  try {
+    return copyOf(checkValue(output, "output"));
+  } catch (error) {
+    if (!DataError.is(error)) throw error;
+    return new Misfit({ path: [], message: error.message }, defects.noValue);
+  }
+}
+
+/** Names the first column in which another output differs from a value, if they differ. */
+function differenceOf(value: Value, output: unknown): InputIssue | undefined {
+  if (sameValue(value, output)) return undefined;
+  // A property that is `undefined` is no difference, since it would not be stored.
+  const other = storable(output);
+  if (sameValue(value, other)) return undefined;
+  const path: string[] = [];
+  if (isPlainObject(value) && isPlainObject(other)) {
+    const [ours, theirs] = [value, other] as Readonly<Record<string, Value>>[];
+    path.push(...Object.keys(value).filter((name) => !sameValue(ours![name]!, theirs![name])));
+  }
+  return { path: path.slice(0, 1), message: "" };
+}
+
+/** For each schema, the sets of columns for which its defaults have been seen not to read the clock. */
+const timeless = new WeakMap<StandardSchema, Set<string>>();
+const timelessMax = 32;
+
+/**
+ * Runs the schema on the same value again. Two runs in one millisecond would nearly always hide a
+ * default such as `Date.now`, so the first value with each set of columns waits for the next.
+ */
+function changeBetweenRuns(
+  schema: StandardSchema,
+  value: Value | undefined,
+  output: Value,
+): Misfit | undefined {
+  let known = timeless.get(schema);
+  if (known === undefined) timeless.set(schema, (known = new Set()));
+  const columns = isPlainObject(value) ? Object.keys(value).join() : typeof value;
+  const isNew = known.size < timelessMax && !known.has(columns);
+  if (isNew) waitForClockTick();
+  const changed = differenceOf(output, run(schema, value));
+  if (changed !== undefined) return new Misfit(changed, defects.changes);
+  if (isNew) known.add(columns);
+  return undefined;
+}
+
+/** The wait ends after this many readings too, because a test may have stopped the clock. */
+const clockReadingsMax = 100_000;
+
+function waitForClockTick(): void {
+  // eslint-disable-next-line no-restricted-globals -- users' defaults read this very clock
+  const { now } = Date;
+  const began = now();
+  for (let count = 0; count < clockReadingsMax && now() === began; count += 1);
+}
