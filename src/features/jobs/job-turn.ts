@@ -9,6 +9,7 @@ import { idOf } from "../../runtime/context/call-id.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { deleteOperation } from "../../runtime/operations.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import type { TurnRequest } from "../../runtime/turns/turn-request.ts";
 import { migrateOperation } from "../migration/store.ts";
 
 /** The operation that runs a handler for a job, as in `(each)recount`. */
@@ -51,19 +52,27 @@ export async function runTurn(
     const { retryable, indeterminate, retryAfterMs = 0 } = outcome.error;
     const delayMs = retryAfterMs + fullJitterMs(callBackOff, attempt, platform.random);
     if (!(retryable || indeterminate) || platform.clock.now() + delayMs > untilAt)
-      return failureOf(runtime, outcome.error);
+      return failureOf(runtime, outcome.error, call);
     await pause(scheduler, delayMs);
   }
 }
 
 /**
  * Returns the outcome of a key that is not tried again.
- * @throws LatticeError `unavailable` if only its copies or disks were late, so that the step is repeated
+ * @throws LatticeError `unavailable` if only its nodes or disks were slow, so that the step is repeated
  */
-function failureOf({ turns }: Runtime, error: LatticeError): KeyOutcome {
+function failureOf(
+  { turns, store, settings }: Runtime,
+  error: LatticeError,
+  { address, metadata }: Pick<TurnRequest, "address" | "metadata">,
+): KeyOutcome {
+  const lacksDisks = metadata.acks === "durable" && settings.hasDisk && !store.writesDisks(address);
+  const isSlow =
+    error.code === "unavailable"
+      ? lacksDisks
+      : ["indeterminate", "overloaded"].includes(error.code);
   // What a handler has thrown has a cause.
-  if (error.code === "indeterminate" && error.cause === undefined)
-    throw new LatticeError("unavailable", error.message);
+  if (isSlow && error.cause === undefined) throw new LatticeError("unavailable", error.message);
   return { error: turns.meter.failures.thrownFor(error) ?? error.message };
 }
 

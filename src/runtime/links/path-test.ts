@@ -5,7 +5,8 @@
  * cable. Routers pad their hellos for the same reason (ISO 10589, IS-IS).
  *
  * Each end sends padding, and answers the other's padding with an echo. That echo travels behind its
- * sender's own padding, so it proves both directions.
+ * sender's own padding, so it proves both directions. A slow path passes, because the test goes on
+ * for as long as bytes arrive.
  */
 import type { Timer, Timers } from "../../platform/platform.ts";
 import type { MessageChannel } from "../../transport/message-channel.ts";
@@ -16,11 +17,12 @@ import type { LinkChannel } from "./peer-link.ts";
 const testedSince = 15;
 /** More than a jumbo frame holds, and less than TCP sends without waiting for an acknowledgment. */
 const padding = new Uint8Array(10 * 1024);
+const lookMs = 1_000;
 /**
- * The time limit of the test. It is shorter than that of a dial, so that the accepting end reports
- * the failure even if its welcome was lost together with its padding.
+ * The test fails after this many looks in a row at which no byte has arrived. That is sooner than a
+ * dial ends, so the accepting end reports the failure even if its welcome was lost with its padding.
  */
-const testTimeoutMs = 4_000;
+const quietLooksMax = 4;
 
 export interface PathTestOptions {
   readonly timers: Pick<Timers, "after">;
@@ -32,7 +34,8 @@ export interface PathTestOptions {
 export class PathTest {
   readonly #channel: MessageChannel;
   readonly #options: PathTestOptions;
-  readonly #deadline: Timer;
+  #timer: Timer;
+  #hasPadding = false;
 
   /** Starts the test on a channel that has just been welcomed, if that channel needs one. */
   static start(
@@ -52,16 +55,31 @@ export class PathTest {
     // The welcome leaves in a frame of its own, so that it is not lost with the padding.
     channel.flush();
     channel.send({ type: "padding", bytes: padding });
-    this.#deadline = options.timers.after(testTimeoutMs, () => {
-      options.failed();
-      channel.terminate();
+    this.#timer = this.#lookSoon(0);
+  }
+
+  #lookSoon(quietLooks: number): Timer {
+    const channel = this.#channel;
+    const { receivedBytes } = channel;
+    return this.#options.timers.after(lookMs, () => {
+      if (channel.receivedBytes !== receivedBytes) {
+        // The other end cannot see that its padding is still arriving, so it is sent a sign.
+        if (!this.#hasPadding) channel.send({ type: "echo", reply: false });
+        this.#timer = this.#lookSoon(0);
+      } else if (quietLooks + 1 < quietLooksMax) this.#timer = this.#lookSoon(quietLooks + 1);
+      else {
+        this.#options.failed();
+        channel.terminate();
+      }
     });
   }
 
   /** Takes the channel's messages until the test has passed. */
   receive(message: Message): void {
-    if (message.type === "padding") this.#channel.send({ type: "echo", reply: true });
-    else if (message.type === "echo" && message.reply) {
+    if (message.type === "padding") {
+      this.#hasPadding = true;
+      this.#channel.send({ type: "echo", reply: true });
+    } else if (message.type === "echo" && message.reply) {
       this.cancel();
       this.#options.passed();
     }
@@ -69,6 +87,6 @@ export class PathTest {
 
   /** Ends the test without a result, because the channel has closed. */
   cancel(): void {
-    this.#deadline.cancel();
+    this.#timer.cancel();
   }
 }

@@ -147,6 +147,22 @@ test("a key does not count as failed because the disk is slow", async () => {
   assert.equal(await time.settled(client.get("saved", "one").count()), 2);
 });
 
+test("a key does not count as failed because the disk hangs", async () => {
+  const { cluster, time, run, list, client } = await stage(["a"], { hasDisks: true });
+  const job = { action: "call", handler: "add", functionName: "saved" } as const;
+  const one = client.get("saved", "one");
+  await time.settled(one.add());
+  await list(job);
+  cluster.disks.get("a")!.changeDelayMs = 60_000;
+  await assert.rejects(time.settled(client.get("saved", "other").add()));
+  await time.sleep(25_000);
+  await assert.rejects(run(job), { code: "unavailable" });
+  cluster.disks.get("a")!.changeDelayMs = 0;
+  await time.sleep(120_000);
+  assert.equal((await run(job)).failed, 0);
+  assert.equal(await time.settled(one.count()), 2);
+});
+
 test("a handler runs on the keys that existed at the start, whatever has happened since", async () => {
   const cold = { hasDisks: true, coldKeys: true, buggify: { evictAlways: true } };
   const { cluster, time, node, client, run, list, counts } = await stage(["a", "b", "c"], cold);

@@ -109,6 +109,22 @@ test("a narrow link is not filled with snapshots of what is already on its way",
   assert.ok(copies >= 1 && copies < 1.2, `each value crossed the link ${copies} times`);
   await end();
 });
+for (const [direction, outward, inward] of [
+  ["both directions", 2, 2],
+  ["one direction", 2, 1_000],
+] as const) {
+  test(`a path that takes five seconds for its test in ${direction} becomes a link`, async () => {
+    const { cluster, warnings, end } = await formed(6);
+    cluster.network.setLink("a", "c", { delayMs: () => 20, bytesPerMs: outward });
+    cluster.network.setLink("c", "a", { delayMs: () => 20, bytesPerMs: inward });
+    const linkOf = () => cluster.node("a").parts.links.link("c");
+    linkOf()!.terminate();
+    await cluster.sleep(30_000);
+    assert.notEqual(linkOf(), undefined);
+    assert.ok(!warnings().some(({ message }) => message.includes("MTU")));
+    await end();
+  });
+}
 
 test("a node that is frozen is not reported as a stalled link", async () => {
   const { cluster, keys, write, warnings, end } = await formed(4);
