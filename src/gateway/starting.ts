@@ -2,10 +2,13 @@
 import { LatticeError } from "../model/error.ts";
 import { isGranted } from "../model/principal.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
+import { pause } from "../platform/pause.ts";
 import type { HttpRequest } from "../transport/http.ts";
 import { principalOf } from "./authorization.ts";
 
 export const startingText = "this node is starting";
+/** The refusal waits this long for an `auth` function, which may itself be waiting for the cluster. */
+const authMsMax = 250;
 
 /**
  * Refuses a request to a node that waits for others. Whoever may observe the cluster learns which of
@@ -21,7 +24,9 @@ export async function refuseWhileWaiting(node: LatticeNode, http: HttpRequest): 
 
 async function mayObserve(node: LatticeNode, http: HttpRequest): Promise<boolean> {
   try {
-    return isGranted(await principalOf(node.access, http), "observe");
+    const late = pause(node.parts.foundation.platform.timers, authMsMax);
+    const principal = await Promise.race([principalOf(node.access, http), late]);
+    return principal !== undefined && isGranted(principal, "observe");
   } catch {
     // The `auth` function may need the cluster, so its refusal says nothing about the token yet.
     return false;

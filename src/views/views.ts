@@ -385,6 +385,8 @@ export interface CopyView {
     readonly changedAt: number;
     /** How this copy differs from the first copy that was reported, normally the primary's. */
     readonly differences: readonly Change[];
+    /** The written fields as they are stored. Only the first copy has them, and only on request. */
+    readonly state?: unknown;
   };
 }
 

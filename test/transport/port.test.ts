@@ -3,7 +3,7 @@
  * they can reach; only this machine can.
  */
 import assert from "node:assert/strict";
-import { copyFile } from "node:fs/promises";
+import { copyFile, readFile } from "node:fs/promises";
 import { request } from "node:http";
 import { get } from "node:https";
 import { connect, type AddressInfo, type Socket } from "node:net";
@@ -96,6 +96,14 @@ test("who decrypts between two nodes is found out", requires("loopbacks"), async
   assert.ok(!dialled.events.includes("open"));
   between.close();
   await listener.close();
+});
+
+test("a certificate that is commented out is ignored", requires("openssl"), async (t) => {
+  const certificates = await makeCertificates();
+  t.after(() => certificates.remove());
+  const { key, cert } = await certificates.make("new", ["DNS:a.test"], 90);
+  const pem = `${certificates.authority.replace(/^(?=.)/gm, "# ")}${await readFile(cert, "utf8")}`;
+  assert.equal(new Certificate({ key, cert: pem }, platform).firstToExpire?.subject, "CN=new");
 });
 
 test(

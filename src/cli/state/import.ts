@@ -61,15 +61,10 @@ export const run: RunVerb = async (invocation, terminal) => {
 };
 
 function warnOfOldNodes(flags: ImportFlags, cluster: Cluster, terminal: Terminal): void {
-  if (!cluster.hasOldNodes) return;
-  const warn = (flaw: string): void => {
-    const warning = `Nodes before version 0.8.0 ${flaw}.`;
-    terminal.caveat({ warning }, warning);
-  };
-  if (flags.timers === false)
-    warn("let the keys of a function with ttlMs expire despite --no-timers");
-  if (flags.prune === true)
-    warn("keep the unique values of a key whose line has none, despite --prune");
+  if (!cluster.hasOldNodes || flags.timers !== false) return;
+  const warning =
+    "Nodes before version 0.8.0 let the keys of a function with ttlMs expire despite --no-timers.";
+  terminal.caveat({ warning }, warning);
 }
 
 /** Adds `--yes` if the import would ask for it, since its dry run has shown the warning. */
@@ -169,7 +164,7 @@ function pageOf(flags: ImportFlags, versions: readonly string[]): string {
   // Rows say nothing of timers.
   const query = new URLSearchParams(flags.function === undefined ? "" : "no-timers");
   if (dryRun === true) query.set("dry-run", "");
-  if (timers === false) for (const name of ["no-timers", "no-ttl"]) query.set(name, "");
+  if (timers === false) query.set("no-timers", "");
   if (flags.prune === true) query.set("unedited", "");
   if (typeof replace === "string") query.set("replace-before", replace);
   for (const version of versions) query.append("from-version", version);

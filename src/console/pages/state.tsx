@@ -12,6 +12,7 @@ import { PendingWorkCard } from "../parts/pending-work.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { TableRows, tablesIn } from "../parts/table-rows.tsx";
 import { Table } from "../parts/table.tsx";
+import { Tree } from "../parts/tree.tsx";
 import { linkTo, type Choices } from "../place.ts";
 import { pathOf } from "../requests.ts";
 import { timeText } from "../texts.ts";
@@ -93,7 +94,9 @@ function State({ target, visitor, bucket }: StateProps) {
   const asked = useLive(path);
   // An operator may see pending work even if the state itself is hidden.
   const mayInspect = visitor.mayObserve && (visitor.mayOperate || asked.value !== undefined);
-  const showsCopies = visitor.mayObserve && asked.value !== undefined;
+  // A watch of the state fails in this way only if a schema rejects a stored value.
+  const isMisfit = asked.problem?.code === "handler_error";
+  const showsCopies = visitor.mayObserve && (asked.value !== undefined || isMisfit);
   const copiesPath = pathOf("admin", "copies", target.function, target.key);
   const copies = usePolled<readonly CopyView[]>(showsCopies ? copiesPath : undefined);
   return (
@@ -110,7 +113,7 @@ function State({ target, visitor, bucket }: StateProps) {
       </p>
       {mayInspect && <MigrationNotice name={name} />}
       <EmptyNotice copies={copies.value} />
-      <Shown asked={asked}>
+      <Shown asked={isMisfit ? { ...asked, value: undefined } : asked}>
         {(live) => (
           <>
             <LiveValue title={name} live={live} />
@@ -124,8 +127,26 @@ function State({ target, visitor, bucket }: StateProps) {
           </>
         )}
       </Shown>
+      {isMisfit && showsCopies && <StoredState target={target} path={copiesPath} />}
       {mayInspect && <PendingWorkCard key={name} target={target} mayOperate={visitor.mayOperate} />}
       {showsCopies && <Copies name={name} path={copiesPath} asked={copies} />}
+    </>
+  );
+}
+
+/** Shows a state that cannot be watched. */
+function StoredState({ target, path }: { readonly target: Target; readonly path: string }) {
+  const copies = usePolled<readonly CopyView[]>(`${path}?state`).value;
+  const state = copies?.find(({ held }) => held?.state !== undefined)?.held!.state;
+  if (state === undefined) return null;
+  return (
+    <>
+      <Card title="As it is stored">
+        <Tree value={state} />
+      </Card>
+      {tablesIn(state).map((table) => (
+        <TableRows key={`${path}/${table}`} target={target} table={table} />
+      ))}
     </>
   );
 }

@@ -32,7 +32,7 @@ const foldedLength = 100;
 /** The fields of a state that look like tables. The node tells whether they are. */
 export function tablesIn(state: unknown): readonly string[] {
   return Object.entries(state as object)
-    .filter(([, value]) => isBranch(value) && Object.keys(value).join() === "size")
+    .filter(([, value]) => isBranch(value) && /^size(,checksum)?$/.test(Object.keys(value).join()))
     .map(([name]) => name);
 }
 

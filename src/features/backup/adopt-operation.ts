@@ -28,8 +28,11 @@ import type { StagedLoads } from "./staged-loads.ts";
 
 export const adoptOperation = "(adopt)";
 
-/** `claims kept` is `written`, for a key whose unique values may not fit its new state. */
-export type AdoptResult = Adoption | "claims kept";
+/**
+ * `claims kept` is `written`, for a key whose unique values may not fit its new state. `only claims
+ * differ` is `same`, for a key with unique values that an unedited export lacks.
+ */
+export type AdoptResult = Adoption | "claims kept" | "only claims differ";
 
 /** The input of the operation that writes an imported state into an entity. */
 export interface AdoptInput {
@@ -47,6 +50,8 @@ export interface AdoptInput {
   readonly isOneOfMany: boolean;
   /** Whether any visible state counts as a later change, however old it is. */
   readonly isOnlyIfEmpty?: boolean;
+  /** Whether a state without unique values is known to have none. */
+  readonly isUnedited?: boolean;
   readonly load?: LoadStep;
 }
 
@@ -82,6 +87,7 @@ export function adoptionOperation(
       const { isDryRun, load } = input;
       const before = isTaken ? input.before : cutoffForAbsent(turn, input, services);
       const adoption = adoptState(draft, state, { before, isDryRun, load, staged });
+      if (adoption === "same" && hasOtherClaims(draft, input)) return "only claims differ";
       if (adoption !== "written") return adoption;
       const writes = !isDryRun && load?.isLast !== false;
       if (writes) finish(turn, input);
@@ -91,6 +97,10 @@ export function adoptionOperation(
     }
   };
   return draftOperation(services.registry, adopt, { mayCreate: true });
+}
+
+function hasOtherClaims({ entity }: Draft, { state, isUnedited }: AdoptInput): boolean {
+  return isUnedited === true && state.about?.includes(claimsField) === false && hasClaims(entity);
 }
 
 /**

@@ -61,11 +61,9 @@ export interface WriteOptions {
    */
   readonly leavesTimers?: boolean;
   /**
-   * Whether a key that has no expiry gets none from its function's `ttlMs` either. That is always so
-   * if the entry's own expiry is ignored, because the key would expire at the wrong time.
+   * Whether the entry comes from an unedited export, in which a key without `claims` has none. If the
+   * key keeps unique values, there is then a warning even if its state is the same.
    */
-  readonly skipsTtl?: boolean;
-  /** Whether the entry comes from an unedited export, in which a key without `claims` has none. */
   readonly isUnedited?: boolean;
   /**
    * Whether more keys will be imported. If so, this key's timers are delayed, so that they do not
@@ -122,15 +120,16 @@ export async function writeState(
   const given: unknown = entry;
   if (!isRecord(given)) throw refusal("an entry", "it must be an object");
   const { replaceBefore = 0, leavesTimers = false } = options;
-  const { isOneOfMany = false, isDryRun = false, warn } = options;
+  const { isOneOfMany = false, isDryRun = false, isUnedited = false, warn } = options;
   checkTarget(writing.registry, entry, options);
   const name = entityName(entry.function, entry.key);
-  const key = await checkedKey(writing, entry, options);
+  const key = await checkedKey(writing, entry, leavesTimers);
   // An expired key would come back to life if it were written without its expiry.
   if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
     return "same";
   const before = replaceBefore * hybridTicksPerMs;
-  const adoption = await adopt(writing, name, key, { before, isOneOfMany, isDryRun, warn });
+  const how = { before, isOneOfMany, isDryRun, isUnedited, warn };
+  const adoption = await adopt(writing, name, key, how);
   if (adoption === "written") key.warnings?.forEach((message) => warn?.(message));
   return adoption;
 }
@@ -185,7 +184,7 @@ interface CheckedKey {
 async function checkedKey(
   writing: Writing,
   entry: AnyEntry,
-  { leavesTimers = false, skipsTtl = false, isUnedited = false }: WriteOptions,
+  leavesTimers: boolean,
 ): Promise<CheckedKey> {
   const { registry, platform, now } = writing;
   if ("image" in entry) {
@@ -195,8 +194,7 @@ async function checkedKey(
     return { state: wholeStateOf(rest, fieldsOf(registry, entry.function)), ...parts };
   }
   const definition = registry.find(entry.function);
-  const plain = stateOf(definition, entry, { now: now(), leavesTimers, skipsTtl });
-  const state = withClaims(plain, isUnedited ? { claims: {}, ...entry } : entry);
+  const state = withClaims(stateOf(definition, entry, { now: now(), leavesTimers }), entry);
   const tables = await importedTables(definition.shape, entry, platform);
   // An empty state deletes its key, which a version or its old claims would keep alive.
   if (Object.keys(state.fields).length + tables.length === 0)
@@ -237,9 +235,9 @@ function adopt(
     const result = (await caller.change(name, adoptOperation, input as unknown as Value, {
       isProtected: false,
     })) as AdoptResult;
-    if (result !== "claims kept") return result;
+    if (result !== "claims kept" && result !== "only claims differ") return result;
     if (input.load?.isLast !== true) warn?.(claimsKept);
-    return "written";
+    return result === "claims kept" ? "written" : "same";
   };
   const key = { name, tables: [...tables, ...failedTasks], isDryRun };
   if (bytesOf(tables) > oneCommitBytesMax || failedTasks.length > 0)
@@ -267,11 +265,7 @@ function fieldsOf(registry: Registry, functionName: string): StateShape["fields"
 function stateOf(
   definition: RegisteredFunction,
   entry: LazyEntry,
-  {
-    now,
-    leavesTimers,
-    skipsTtl,
-  }: Required<Pick<WriteOptions, "leavesTimers" | "skipsTtl">> & { readonly now: number },
+  { now, leavesTimers }: { readonly now: number; readonly leavesTimers: boolean },
 ): WholeState {
   checkKnownNames("an entry", "property", Object.keys(entry), entryNames);
   const { state, timers = [], expiresAt, changedAt = 0 } = entry;
@@ -294,7 +288,8 @@ function stateOf(
     fields: leavesTimers ? fields : { ...fields, ...hidden },
     changedAt: Math.floor(changedAt * hybridTicksPerMs),
     about: leavesTimers ? about : [...about, timersField, expiryField],
-    skipsTtl: skipsTtl || (leavesTimers && expiryField in hidden),
+    // The key would otherwise expire at another time than its own.
+    skipsTtl: leavesTimers && expiryField in hidden,
   };
 }
 

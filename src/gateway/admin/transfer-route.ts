@@ -16,8 +16,7 @@
  *          &dry-run                   reports the outcome without writing
  *          &from-version=cart=2       the version of lines that have none; may be given again
  *          &no-timers                 leaves out the timers and expiry of the lines
- *          &no-ttl                    gives a key no expiry from its function's `ttlMs`
- *          &unedited                  a line without `claims` frees its key's unique values
+ *          &unedited                  warns of each key that keeps unique values which its line lacks
  *          &delete                    deletes these keys instead, if no node defines their function,
  *                                     or else as far as `replace-before` allows
  */
@@ -138,7 +137,6 @@ export async function importLines(
     replaceBefore: timeOf(options.get("replace-before")),
     isDryRun: options.has("dry-run"),
     leavesTimers: options.has("no-timers"),
-    skipsTtl: options.has("no-ttl"),
     isUnedited: options.has("unedited"),
     isOneOfMany: true,
   };

@@ -10,7 +10,8 @@ import type { CopyView } from "../../views/views.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 
 /**
- * Reads a key from each of its owners, and reports the differences.
+ * Reads a key from each of its owners, and reports the differences. With `?state`, the first copy
+ * comes with its state as it is stored.
  * @throws LatticeError `permission_denied` if the principal may not watch the state
  */
 export async function copiesOf(
@@ -25,11 +26,13 @@ export async function copiesOf(
   const ids = [...new Set([primary, ...owners])].filter((id) => id !== "");
   const reports = await Promise.all(ids.map((id) => reportOf(node.parts, id, "copy", words)));
   const first = reports.find((report) => report !== undefined);
+  const showsState = new URLSearchParams(request.query).has("state");
   return ids.map((id, index) => {
     const role = id === primary ? "primary" : "copy";
     const report = reports[index];
     if (report === undefined) return { node: id, role };
     const { state, ...figures } = report;
-    return { node: id, role, held: { ...figures, differences: changesOf(first!.state, state) } };
+    const held = { ...figures, differences: changesOf(first!.state, state) };
+    return { node: id, role, held: report === first && showsState ? { ...held, state } : held };
   });
 }

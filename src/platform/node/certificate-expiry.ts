@@ -11,15 +11,21 @@ export interface CertificateExpiry {
 
 /** Finds the certificate that expires first among all those in a PEM text. */
 export function firstToExpireIn(pem: string): CertificateExpiry | undefined {
-  const blocks = pem.match(/-----BEGIN [\w ]*CERTIFICATE-----.*?-----END [\w ]*-----/gs) ?? [];
-  return blocks.map(expiryOf).sort((a, b) => a.expiresAt - b.expiresAt)[0];
+  // As for OpenSSL, a block begins at the start of a line, so one that is commented out does not count.
+  const blocks = pem.match(/^-----BEGIN [\w ]*CERTIFICATE-----.*?-----END [\w ]*-----/gms) ?? [];
+  return blocks.flatMap(expiryOf).sort((a, b) => a.expiresAt - b.expiresAt)[0];
 }
 
-function expiryOf(block: string): CertificateExpiry {
-  const { subject, subjectAltName, validTo } = new X509Certificate(block);
-  // A certificate may have its names only in the extension.
-  const name = subject || (subjectAltName ?? "no name");
-  const end = new Date(validTo);
-  const expiryText = end.toISOString().replace(".000", "");
-  return { subject: name.replaceAll("\n", ", "), expiresAt: end.getTime(), expiryText };
+/** Returns nothing for a block that cannot be read. TLS alone decides whether a file is usable. */
+function expiryOf(block: string): CertificateExpiry[] {
+  try {
+    const { subject, subjectAltName, validTo } = new X509Certificate(block);
+    // A certificate may have its names only in the extension.
+    const name = subject || (subjectAltName ?? "no name");
+    const end = new Date(validTo);
+    const expiryText = end.toISOString().replace(".000", "");
+    return [{ subject: name.replaceAll("\n", ", "), expiresAt: end.getTime(), expiryText }];
+  } catch {
+    return [];
+  }
 }

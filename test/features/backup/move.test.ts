@@ -6,7 +6,7 @@ import { stall } from "../transactions/stall.ts";
 import { openClub, ttlMs, type Club } from "./club.ts";
 
 /** The requests of `--no-timers` and of `--prune`. */
-const [firstImport, lastImport] = ["no-timers&no-ttl", "unedited"];
+const [firstImport, lastImport] = ["no-timers", "unedited"];
 
 async function finishMove(from: Club, to: Club): Promise<void> {
   const { text } = await from.export();
@@ -15,15 +15,11 @@ async function finishMove(from: Club, to: Club): Promise<void> {
   assert.equal(await to.lines(), text);
 }
 
-for (const [command, query] of [
-  ["this version", firstImport],
-  ["0.7.0", "no-timers"],
-] as const) {
-  test(`no key expires during a move by the command of ${command}, and each has its own expiry afterward`, async () => {
+test("no key expires during a move, and each has its own expiry afterward", async () => {
     const [from, to] = [await openClub(), await openClub()];
     for (const key of ["paid", "unchanged", "large"]) await from.done(from.hold(key).take());
     for (let run = 0; run < 2; run++) await from.done(from.hold("large").note(600));
-    await to.import((await from.export()).text, query);
+    await to.import((await from.export()).text, firstImport);
     await from.done(from.hold("paid").pay());
     await to.time.sleep(2 * ttlMs);
     assert.equal(await to.done(to.hold("unchanged").seats()), 1);
@@ -33,17 +29,15 @@ for (const [command, query] of [
     await to.time.sleep(30_000);
     assert.equal(await to.done(to.room("freed").count()), 2);
     assert.equal(await to.done(to.hold("paid").seats()), 1);
-  });
-}
+});
 
-test("a line without an expiry gets one from ttlMs, as rows do, unless the import is without timers", async () => {
+test("a line without an expiry gets one from ttlMs, also in an import without timers", async () => {
   const club = await openClub();
-  const line = (key: string) => JSON.stringify({ function: "hold", key, state: { seats: 1 } });
-  await club.import(line("row"), "no-timers");
-  await club.import(line("moved"), firstImport);
+  const line = JSON.stringify({ function: "hold", key: "row", state: { seats: 1 } });
+  await club.import(line, firstImport);
+  assert.equal(await club.done(club.hold("row").seats()), 1);
   await club.time.sleep(2 * ttlMs);
-  const seats = Promise.all(["row", "moved"].map((key) => club.hold(key).seats()));
-  assert.deepEqual(await club.done(seats), [0, 1]);
+  assert.equal(await club.done(club.hold("row").seats()), 0);
 });
 
 test("timers fire only after the last import of a move, also those of unchanged keys", async () => {
@@ -73,7 +67,7 @@ test("overdue timers wait while the import goes on with keys that have none, or 
   assert.equal(await club.done(club.member("ann").count()), 1);
 });
 
-test("unique values that are freed during a move are free in the new cluster, and others stay taken", async () => {
+test("unique values that are freed during a move stay taken in the new cluster, and the import says so", async () => {
   const [from, to] = [await openClub(), await openClub()];
   for (const key of ["ann", "bob", "cy"]) {
     await from.done(from.member(key).add());
@@ -81,9 +75,11 @@ test("unique values that are freed during a move are free in the new cluster, an
   }
   await to.import((await from.export()).text, firstImport);
   for (const key of ["ann", "bob"]) await from.done(from.member(key).name(null));
-  await finishMove(from, to);
-  await to.done(to.member("dan").name("ann"));
-  await assert.rejects(to.done(to.member("eve").name("cy")), { code: "already_exists" });
+  const { warnings } = await to.import((await from.export()).text, lastImport);
+  assert.match(warnings![0]!.message, /keeps its unique values/);
+  assert.equal(warnings![0]!.lines.length, 2);
+  for (const name of ["ann", "cy"])
+    await assert.rejects(to.done(to.member("eve").name(name)), { code: "already_exists" });
 });
 
 test("an export names the keys with pending and failed sends, also deleted ones", async () => {

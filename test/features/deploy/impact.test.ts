@@ -1,7 +1,10 @@
 /** What deploys, checks and rollbacks report about the stored data, on virtual time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { z } from "zod";
+import { hasFailures } from "../../../src/cli/deploy/impact-text.ts";
 import type { Functions } from "../../../src/definition/function-definition.ts";
+import type { TableKind } from "../../../src/definition/kinds.ts";
 import type { Migrate } from "../../../src/definition/migration.ts";
 import { crdt, defineFunction, type Value } from "../../../src/entry/main.ts";
 import type { Impact, Surveyed } from "../../../src/model/deploy-impact.ts";
@@ -281,5 +284,54 @@ test("a migrate that ends a node is refused before it reaches the next", async (
   });
   await assert.rejects(stage.deploy({ item }), /nothing was changed: item: . stopped answering/);
   assert.equal(stage.nodes.size, 2);
+  await stage.end();
+});
+
+const withRows = (row: z.ZodType<Value>, migrate?: Migrate<{ rows: TableKind<Value> }>) =>
+  defineFunction({
+    state: { ...state, rows: crdt.table(row), euros: crdt.register(z.number().max(27), 0) },
+    ...(migrate && { version: 2, migrate }),
+    handlers: {
+      fill({ state }, from: number) {
+        for (let at = from; at < from + 5_000; at++) state.rows.set(at, at === 9_999 ? 0 : "row");
+      },
+    },
+  });
+
+test("a check finds the stored values that a schema rejects, also deep in a table", async (t) => {
+  const stage = await start();
+  await stage.deploy({ item: withRows(z.union([z.string(), z.number()])) });
+  const large = stage.node("a").get<ReturnType<typeof withRows>>("item", "large");
+  for (const from of [0, 5_000]) await stage.settled(large.fill(from));
+  const before = stage.hashes();
+  // Each row takes time, so that the table needs many slices, and more than one turn.
+  let rowCount = 0;
+  for (const host of ["a", "b", "c"]) {
+    const { clock } = stage.node(host).parts.foundation.platform;
+    const now = clock.now.bind(clock);
+    t.mock.method(clock, "now", () => now() + rowCount * 0.15);
+  }
+  const slow = z.preprocess((row) => (rowCount++, row), z.string());
+  const impact = await stage.check({ item: withRows(slow) });
+  assert.deepEqual(countsOf(impact), { "item misfit euros": 2, "item misfit rows": 1 });
+  assert.equal(rowCount, 10_000);
+  assert.ok(hasFailures(impact[0]!) && impact[0]!.isComplete && impact[0]!.keyCount === 31);
+  const [example] = impact[0]!.findings.find(({ detail }) => detail === "rows")!.examples;
+  assert.match(example!.error!, /^item\/large rows\[9999\] \(.*expected string/);
+  assert.deepEqual(stage.hashes(), before);
+
+  const mended = withRows(z.string(), ({ rows }) => rows.delete(9_999));
+  assert.equal(countsOf(await stage.check({ item: mended }))["item misfit rows"], undefined);
+  const deployed = await stage.deploy({ item: withRows(z.string()) });
+  assert.equal(countsOf(deployed.impact)["item misfit rows"], 1);
+  await stage.end();
+});
+
+test("code with a schema is refused while a node would ignore it", async (t) => {
+  const stage = await start();
+  const { format } = stage.node("a").parts;
+  t.mock.method(format, "speaks", (node: string, protocol: number) => node !== "c" || protocol < 15);
+  await assert.rejects(stage.deploy({ item: withRows(z.string()) }), /which c would ignore/);
+  await stage.deploy({ item: inCents });
   await stage.end();
 });
