@@ -37,6 +37,7 @@ const microBenches: Readonly<Record<string, () => Promise<MicroBench>>> = {
   turn: async () => (await import("./micro/turn.bench.ts")).turn,
   watchdog: async () => (await import("./micro/watchdog.bench.ts")).watchdog,
   entity: async () => (await import("./micro/entity.bench.ts")).entity,
+  schema: async () => (await import("./micro/schema.bench.ts")).schema,
   merge: async () => (await import("./micro/merge.bench.ts")).merge,
   log: async () => (await import("./micro/log.bench.ts")).log,
 };

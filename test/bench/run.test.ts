@@ -37,7 +37,7 @@ test("benches of every kind run in their smoke size, and write what they found",
     const json = path.join(folder, "report.json");
     const html = path.join(folder, "report.html");
     const clusters = ["local", "hot", "processes"];
-    const micro = ["codec", "route", "turn", "watchdog", "entity", "merge", "log"];
+    const micro = ["codec", "route", "turn", "watchdog", "entity", "schema", "merge", "log"];
     const size = [...smallest, "--ms", "160"];
     const run = bench(...clusters, ...micro, "parts", ...size, "--json", json, "--html", html);
     const complaints = run.stderr.replace(/^npm warn.*$|^Left out: .* --install$/gm, "");

@@ -98,10 +98,15 @@ test("the console shows what a schema rejects as it is stored", requires("chromi
     });`;
   const lax = strict
     .replace("table(Count), topic: crdt.register(Count, 0)", "table(), topic: crdt.register(0)")
-    .replace("() => 0", `({ state }) => [state.messages.set(1, "a row"), state.topic.set("cats")].length`);
+    .replace(
+      "() => 0",
+      `({ state }) => [state.messages.set(1, "a row"), state.topic.set("cats")].length`,
+    );
   const project = new Project(t, { "functions.mjs": lax, "strict.mjs": strict });
   const node = await project.start("--accept-deploys");
-  await (await project.connect([node]))("chat", "a")["post"]!();
+  await (
+    await project.connect([node])
+  )("chat", "a")["post"]!();
   await project.run(["deploy", "strict.mjs", "--node", node.address]);
   const { see, press } = await openConsole(project, node);
   await press("link", "State");

@@ -138,9 +138,16 @@ for (const [library, schemas] of Object.entries(libraries)) {
       for (const read of reads)
         assert.deepEqual([await key.run(read), await key.ask(read)], [day, day]);
     const [days, entries] = [{ size: 1 }, { a: day }];
-    const state = { days, hosts: entries, last: day, settings: day, cells: entries, records: entries };
+    const state = {
+      days,
+      hosts: entries,
+      last: day,
+      settings: day,
+      cells: entries,
+      records: entries,
+    };
     assert.deepEqual(await key.watched(), state);
-    const found = await (key.cluster.client as any).find("monitor", { where: { note: "none" } });
+    const found = await (key.cluster.client as any).find("monitor", { note: "none" }).page();
     assert.equal(found.items.length, 1);
     await key.deploy(plain);
     for (const [, , read] of Object.values(fields))
@@ -206,8 +213,10 @@ test("update writes only its fields, so a merge can break a rule, and another up
   });
   const cluster = await createTestCluster({ functions: { range } });
   t.after(() => cluster[Symbol.asyncDispose]());
-  const update = (node: string, given: object) =>
-    ((changes = given), cluster.node(node).get("range", "r").update());
+  const update = (node: string, given: object) => (
+    (changes = given),
+    cluster.node(node).get("range", "r").update()
+  );
   const [a, b, c] = cluster.ownersOf("range", "r") as string[];
   await assert.rejects(update(a!, { from: 11 }), /from must be below to/);
   cluster.split([a!, b!], [c!]);
@@ -237,12 +246,26 @@ test("a changed copy must be written back, whatever the schema makes of it", asy
 
 const Anything = z.any();
 for (const [flaw, column, message] of [
-  ["is asynchronous", z.number().default(0).refine(() => Promise.resolve(true)), /a promise/],
+  [
+    "is asynchronous",
+    z
+      .number()
+      .default(0)
+      .refine(() => Promise.resolve(true)),
+    /a promise/,
+  ],
   ["throws", Anything.default(0).transform(() => assert.fail()), /has thrown/],
   ["makes a Date", z.coerce.date().prefault(0), /output\.n: Date is not a value/],
   ["has a random default", z.number().default(Math.random), /\.n: .* another output each time/],
   ["has the time as a default", z.number().default(Date.now), /\.n: .* another output each time/],
-  ["doubles", z.number().default(1).transform((n) => n * 2), /\.n: .* changes its own output/],
+  [
+    "doubles",
+    z
+      .number()
+      .default(1)
+      .transform((n) => n * 2),
+    /\.n: .* changes its own output/,
+  ],
   ["rejects its default", z.email().default(""), /\.n \(.* rejects its own output/],
   [
     "changes its input in place",
@@ -257,8 +280,14 @@ for (const [flaw, column, message] of [
     const key = await keyWith(t, { days: crdt.table() }, 3);
     await key.run((state) => state.days.set(1, {}));
     await key.deploy({ days: crdt.table(Row) });
-    await assert.rejects(key.ask((state) => state.days.get(1)), message);
-    await assert.rejects(key.run((state) => state.days.set(2, {})), message);
+    await assert.rejects(
+      key.ask((state) => state.days.get(1)),
+      message,
+    );
+    await assert.rejects(
+      key.run((state) => state.days.set(2, {})),
+      message,
+    );
   });
 }
 
@@ -278,7 +307,12 @@ test("a record needs a default for each field, and a register an initial value",
 test("an import checks each value and stores it as given, and callers learn only the field", async () => {
   const handlers = { put: (ctx: any, row: unknown) => ctx.state.days.set("secret", row) };
   const monitor = defineFunction({ state: checkedWith(), handlers });
-  const later = defineFunction({ state: checkedWith(), version: 2, migrate() {}, handlers });
+  const later = defineFunction({
+    state: checkedWith(),
+    version: 2,
+    migrate: () => undefined,
+    handlers,
+  });
   const functions = { monitor, later };
   const cluster = await SimulatedCluster.create({ functions, seed: 1, exposeErrors: false });
   const { time } = cluster;

@@ -94,9 +94,7 @@ function State({ target, visitor, bucket }: StateProps) {
   const asked = useLive(path);
   // An operator may see pending work even if the state itself is hidden.
   const mayInspect = visitor.mayObserve && (visitor.mayOperate || asked.value !== undefined);
-  // A watch of the state fails in this way only if a schema rejects a stored value.
-  const isMisfit = asked.problem?.code === "handler_error";
-  const showsCopies = visitor.mayObserve && (asked.value !== undefined || isMisfit);
+  const showsCopies = visitor.mayObserve && asked.value !== undefined;
   const copiesPath = pathOf("admin", "copies", target.function, target.key);
   const copies = usePolled<readonly CopyView[]>(showsCopies ? copiesPath : undefined);
   return (
@@ -113,7 +111,7 @@ function State({ target, visitor, bucket }: StateProps) {
       </p>
       {mayInspect && <MigrationNotice name={name} />}
       <EmptyNotice copies={copies.value} />
-      <Shown asked={isMisfit ? { ...asked, value: undefined } : asked}>
+      <Shown asked={asked}>
         {(live) => (
           <>
             <LiveValue title={name} live={live} />
@@ -127,16 +125,23 @@ function State({ target, visitor, bucket }: StateProps) {
           </>
         )}
       </Shown>
-      {isMisfit && showsCopies && <StoredState target={target} path={copiesPath} />}
+      {visitor.mayObserve && <StoredState target={target} path={copiesPath} watch={asked} />}
       {mayInspect && <PendingWorkCard key={name} target={target} mayOperate={visitor.mayOperate} />}
       {showsCopies && <Copies name={name} path={copiesPath} asked={copies} />}
     </>
   );
 }
 
-/** Shows a state that cannot be watched. */
-function StoredState({ target, path }: { readonly target: Target; readonly path: string }) {
-  const copies = usePolled<readonly CopyView[]>(`${path}?state`).value;
+interface StoredStateProps {
+  readonly target: Target;
+  readonly path: string;
+  readonly watch: Asked<unknown>;
+}
+
+/** Shows the state as it is stored if its watch has failed because a schema rejects a value. */
+function StoredState({ target, path, watch }: StoredStateProps) {
+  const isMisfit = watch.problem?.code === "handler_error";
+  const copies = usePolled<readonly CopyView[]>(isMisfit ? `${path}?state` : undefined).value;
   const state = copies?.find(({ held }) => held?.state !== undefined)?.held!.state;
   if (state === undefined) return null;
   return (

@@ -51,7 +51,7 @@ export interface AdoptInput {
   /** Whether any visible state counts as a later change, however old it is. */
   readonly isOnlyIfEmpty?: boolean;
   /** Whether a state without unique values is known to have none. */
-  readonly isUnedited?: boolean;
+  readonly isUnedited?: boolean | undefined;
   readonly load?: LoadStep;
 }
 
@@ -87,8 +87,7 @@ export function adoptionOperation(
       const { isDryRun, load } = input;
       const before = isTaken ? input.before : cutoffForAbsent(turn, input, services);
       const adoption = adoptState(draft, state, { before, isDryRun, load, staged });
-      if (adoption === "same" && hasOtherClaims(draft, input)) return "only claims differ";
-      if (adoption !== "written") return adoption;
+      if (adoption !== "written") return unwritten(adoption, draft, input);
       const writes = !isDryRun && load?.isLast !== false;
       if (writes) finish(turn, input);
       return secureClaims(turn, services, state, writes);
@@ -99,8 +98,16 @@ export function adoptionOperation(
   return draftOperation(services.registry, adopt, { mayCreate: true });
 }
 
-function hasOtherClaims({ entity }: Draft, { state, isUnedited }: AdoptInput): boolean {
-  return isUnedited === true && state.about?.includes(claimsField) === false && hasClaims(entity);
+/** The result for a key that an import leaves as it is. */
+function unwritten(
+  adoption: Adoption,
+  draft: Draft,
+  { state, isUnedited }: AdoptInput,
+): AdoptResult {
+  const hasNone = isUnedited === true && state.about?.includes(claimsField) === false;
+  return adoption === "same" && hasNone && hasClaims(draft.entity)
+    ? "only claims differ"
+    : adoption;
 }
 
 /**

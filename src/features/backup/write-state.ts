@@ -120,7 +120,7 @@ export async function writeState(
   const given: unknown = entry;
   if (!isRecord(given)) throw refusal("an entry", "it must be an object");
   const { replaceBefore = 0, leavesTimers = false } = options;
-  const { isOneOfMany = false, isDryRun = false, isUnedited = false, warn } = options;
+  const { isOneOfMany = false, isDryRun = false, isUnedited, warn } = options;
   checkTarget(writing.registry, entry, options);
   const name = entityName(entry.function, entry.key);
   const key = await checkedKey(writing, entry, leavesTimers);

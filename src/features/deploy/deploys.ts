@@ -283,7 +283,9 @@ export class Deploys {
   /** Refuses code with schemas while a node would run it without them. */
   #checkSchemasKnown(next: Definitions, peers: readonly NodeId[]): void {
     const { requests, format } = this.#runtime;
-    const old = peers.find((node) => requests.reaches(node) && !format.speaks(node, schemasProtocol));
+    const old = peers.find(
+      (node) => requests.reaches(node) && !format.speaks(node, schemasProtocol),
+    );
     const user = [...next.values()].find(({ shape }) => Object.values(shape).some(hasSchema));
     if (old === undefined || user === undefined) return;
     throw refusal(

@@ -16,19 +16,19 @@ async function finishMove(from: Club, to: Club): Promise<void> {
 }
 
 test("no key expires during a move, and each has its own expiry afterward", async () => {
-    const [from, to] = [await openClub(), await openClub()];
-    for (const key of ["paid", "unchanged", "large"]) await from.done(from.hold(key).take());
-    for (let run = 0; run < 2; run++) await from.done(from.hold("large").note(600));
-    await to.import((await from.export()).text, firstImport);
-    await from.done(from.hold("paid").pay());
-    await to.time.sleep(2 * ttlMs);
-    assert.equal(await to.done(to.hold("unchanged").seats()), 1);
-    assert.equal(await to.done(to.room("freed").count()), 0);
+  const [from, to] = [await openClub(), await openClub()];
+  for (const key of ["paid", "unchanged", "large"]) await from.done(from.hold(key).take());
+  for (let run = 0; run < 2; run++) await from.done(from.hold("large").note(600));
+  await to.import((await from.export()).text, firstImport);
+  await from.done(from.hold("paid").pay());
+  await to.time.sleep(2 * ttlMs);
+  assert.equal(await to.done(to.hold("unchanged").seats()), 1);
+  assert.equal(await to.done(to.room("freed").count()), 0);
 
-    assert.deepEqual((await to.import((await from.export()).text, lastImport)).later, []);
-    await to.time.sleep(30_000);
-    assert.equal(await to.done(to.room("freed").count()), 2);
-    assert.equal(await to.done(to.hold("paid").seats()), 1);
+  assert.deepEqual((await to.import((await from.export()).text, lastImport)).later, []);
+  await to.time.sleep(30_000);
+  assert.equal(await to.done(to.room("freed").count()), 2);
+  assert.equal(await to.done(to.hold("paid").seats()), 1);
 });
 
 test("a line without an expiry gets one from ttlMs, also in an import without timers", async () => {

@@ -330,7 +330,11 @@ test("a check finds the stored values that a schema rejects, also deep in a tabl
 test("code with a schema is refused while a node would ignore it", async (t) => {
   const stage = await start();
   const { format } = stage.node("a").parts;
-  t.mock.method(format, "speaks", (node: string, protocol: number) => node !== "c" || protocol < 15);
+  t.mock.method(
+    format,
+    "speaks",
+    (node: string, protocol: number) => node !== "c" || protocol < 15,
+  );
   await assert.rejects(stage.deploy({ item: withRows(z.string()) }), /which c would ignore/);
   await stage.deploy({ item: inCents });
   await stage.end();
