@@ -7,8 +7,10 @@ export interface Recovery {
   /** The time of the instant that they were loaded from. Absent if they began empty. */
   readonly savedAt?: string | undefined;
   readonly keyCount: number;
-  /** The number of loaded sends and events that may have arrived before, and are now listed as failed sends. */
+  /** The number of sends and events that may have arrived before, and are now listed as failed sends. */
   readonly doubtfulSendCount: number;
+  /** The sends and events between loaded keys, whose handlers may have run before, and the functions that get them. */
+  readonly repeated?: { readonly count: number; readonly functions: readonly string[] };
   /** The number of unique values that two keys now have, and descriptions of the first few. */
   readonly duplicateCount: number;
   readonly duplicates: readonly string[];
@@ -51,6 +53,13 @@ function lossesOf(recovery: Recovery): string[] {
       "Keys expire at the times that were saved, so onExpire may run early or again.",
     );
   lines.push("Events that were on their way through those partitions may be lost.");
+  lines.push(
+    "A send or event that was arriving there at the loss may run again, and repeat what its handler did to other keys.",
+  );
+  if (recovery.repeated !== undefined)
+    lines.push(
+      `The saved sends and events for loaded keys run again: up to ${recovery.repeated.count}, on keys of ${recovery.repeated.functions.join(", ")}. What their handlers had done to other keys happens twice: check the keys that they call, send to or emit to.`,
+    );
   if (doubtfulSendCount > 0)
     lines.push(
       `${counted(doubtfulSendCount, "send")} may have arrived already: see latticework failed.`,

@@ -113,8 +113,10 @@ function follow(turn: Turn, services: EventServices, source: EntityName): Promis
     const message = "ctx.follow needs a majority of the owners: try again later";
     throw turn.passOnRefusedWrite(new LatticeError("unavailable", message));
   }
-  const token = (followed.get(source) as string | undefined) ?? newToken(services, address);
-  const input = followOf(services, address, token, true);
+  const known = followed.get(source) as string | undefined;
+  const token = known ?? newToken(services, address);
+  const first = followOf(services, address, token, true);
+  const input: Follow = known === undefined ? first : [...first, true];
   send(turn, services, source, input);
   followed.write(source, token);
   const call = { functionName, key, operation: followOperation, input, options: {} };

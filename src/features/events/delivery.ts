@@ -12,6 +12,7 @@ import {
   tables,
   twinOfRelay,
   type Enrol,
+  type Enrolment,
   type Missed,
 } from "./messages.ts";
 import { Queues } from "./queues.ts";
@@ -75,10 +76,10 @@ export class Delivery {
     for (const [index, member] of feed
       .keys(waiting, Math.min(this.#window.room, enrolmentsPerCommit))
       .entries()) {
-      const [key, from] = feed.get(waiting, member) as readonly [string, number];
+      const [key, from, ...renewal] = feed.get(waiting, member) as Enrolment;
       const id = `${hybridTime}.${index}`;
       const source = this.#turn.name;
-      const inputs = new Map<string, Enrol>([[key, [source, member, from, id, false]]]);
+      const inputs = new Map<string, Enrol>([[key, [source, member, from, id, false, ...renewal]]]);
       const twin = twinOfRelay(key, member);
       if (twin !== undefined && feed.get(relays, twin) !== undefined)
         inputs.set(twin, [source, member, 0, id, from > 0]);

@@ -21,14 +21,30 @@ const relaysMax = 32;
  */
 export const onPrefix = "(on)";
 
+/**
+ * The mark of a `ctx.follow` by a key that follows the source already. Releases up to 0.7.0 neither
+ * write nor read it.
+ */
+type Renewal = readonly [] | readonly [isRenewal: true];
+
 /** The call by which a follower subscribes to an event source, or unsubscribes. */
 export const followOperation = "(follow)";
-export type Follow = readonly [follower: EntityName, token: string, relay: number, joins: boolean];
+export type Follow = readonly [
+  follower: EntityName,
+  token: string,
+  relay: number,
+  joins: boolean,
+  ...renewal: Renewal,
+];
+
+/** A subscription that its source has yet to send to the relay. The fields are those of `Enrol`. */
+export type Enrolment = readonly [relayKey: string, from: number, ...renewal: Renewal];
 
 /**
  * The call by which a source adds a follower to a relay. Its `from` is the number of the follower's
  * first event, or 0 to remove the follower. A follower that `moves` to another relay first gets the
- * events that wait for it. Releases up to 0.5.0 leave that field out.
+ * events that wait for it. Releases up to 0.5.0 leave that field out. The `from` of a renewal is
+ * not where its subscription began, which matters if the relay is lost.
  */
 export const enrolOperation = "(enrol)";
 export type Enrol = readonly [
@@ -37,6 +53,7 @@ export type Enrol = readonly [
   from: number,
   id: string,
   moves: boolean,
+  ...renewal: Renewal,
 ];
 
 /**
@@ -102,10 +119,7 @@ export const tables = {
    * subscription change (`Enrol`) sent to that relay.
    */
   relays: (follower: string) => `relays ${follower}`,
-  /**
-   * A source's table of subscriptions not yet sent to their relays, each with the relay's key and
-   * the first event number.
-   */
+  /** A source's table of subscriptions not yet sent to their relays, each with its `Enrolment`. */
   enrolments: (follower: string) => `enrolments ${follower}`,
   /**
    * The table in which an event source stores, for each subscribing function, the gap event (a
@@ -182,7 +196,7 @@ export function followOf(
   follower: EntityAddress,
   token: string,
   joins: boolean,
-): Follow {
+): readonly [follower: EntityName, token: string, relay: number, joins: boolean] {
   return [follower.name, token, relayIn(token) ?? relayByKey(services, follower), joins];
 }
 

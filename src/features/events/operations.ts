@@ -23,6 +23,7 @@ import * as messages from "./messages.ts";
 import {
   tables,
   type Enrol,
+  type Enrolment,
   type Follow,
   type Gap,
   type Heard,
@@ -104,7 +105,7 @@ export function checkReader(
 }
 
 function follow(draft: Draft, turn: Turn, services: TurnServices): void {
-  const [follower, token, relay, joins] = inputOf(turn, services) as Follow;
+  const [follower, token, relay, joins, ...renewal] = inputOf(turn, services) as Follow;
   const { functionName, key } = splitEntityName(follower);
   const { feed } = draft;
   const [table, member] = [tables.enrolments(functionName), messages.memberOf(token, key)];
@@ -116,7 +117,8 @@ function follow(draft: Draft, turn: Turn, services: TurnServices): void {
   feed.set(table, member, [
     messages.relayKeyOf(functionName, feed.id, relay),
     joins ? feed.next : 0,
-  ]);
+    ...renewal,
+  ] satisfies Enrolment);
 }
 
 function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
@@ -127,7 +129,8 @@ function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
   // The relay is marked as deleted, so that it is removed once its feed is no longer needed.
   draft.delete();
   if (from === 0) removeMember(draft, turn, member);
-  else if (from === messages.fromTheStart) restoreMember(draft, turn.request.address.key, member);
+  else if (from === messages.fromTheStart)
+    restoreMember(draft, turn.request.address.key, member, from);
   else if (feed.get(tables.members, member) === undefined) feed.set(tables.members, member, from);
   if (!feed.isEmpty(tables.members)) return;
   feed.remove(tables.source, "");

@@ -33,11 +33,16 @@ export function restoreEnrolment(
   feed.set(tables.enrolments(functionName), member, [relayKey, fromTheStart]);
 }
 
-/** Makes a relay pass every event that reaches it on to a member. */
-export function restoreMember({ feed }: Draft, relayKey: string, member: string): void {
+/** Makes a relay pass the events from a number on to a member. */
+export function restoreMember(
+  { feed }: Draft,
+  relayKey: string,
+  member: string,
+  from: number,
+): void {
   const functionName = messages.followerOfRelay(relayKey);
   feed.addCursor(functionName);
-  feed.set(tables.members, member, fromTheStart);
+  feed.set(tables.members, member, from);
   // A source that was lost no longer knows that it was asked for a gap event.
   const queues = new Queues(feed, functionName);
   const target = entityName(functionName, messages.splitMember(member).key);

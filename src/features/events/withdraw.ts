@@ -1,11 +1,12 @@
 /** Takes undelivered events out of the feed of a key that was loaded from an earlier instant. */
+import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { Feed } from "../../state/envelope/feed.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
-import { tables } from "./messages.ts";
+import { tables, type Enrolment } from "./messages.ts";
 import { Queues } from "./queues.ts";
 import { gapWith, routesOf, type Route, type RouteServices } from "./routes.ts";
 
@@ -14,6 +15,16 @@ const stepsPerCommit = 512;
 
 export function hasBacklog({ feedIfAny }: Entity): boolean {
   return feedIfAny !== undefined && !new Feed(feedIfAny).isIdle;
+}
+
+/** Counts the events that a withdrawal has left to be delivered, for each key that gets any. */
+export function* countQueued({ feedIfAny }: Entity): Generator<readonly [EntityName, number]> {
+  const feed = new Feed(feedIfAny);
+  for (const follower of feed.cursors.keys()) {
+    const queues = new Queues(feed, follower);
+    for (const target of queues.targets())
+      yield [target, queues.lagOf(target) - queues.missedBy(target)];
+  }
 }
 
 /**
@@ -89,7 +100,7 @@ class Withdrawal {
     const feed = this.#feed;
     const [waiting, relays] = [tables.enrolments(follower), tables.relays(follower)];
     for (const member of feed.keys(waiting)) {
-      const [relay] = feed.get(waiting, member) as readonly [string, number];
+      const [relay] = feed.get(waiting, member) as Enrolment;
       if (feed.get(relays, relay) === undefined) feed.set(relays, relay, "");
     }
   }

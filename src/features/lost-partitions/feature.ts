@@ -3,7 +3,8 @@ import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";
 import { claimsHeldIn, heldClaimsRequest } from "./lost-claims.ts";
-import { feedIdsOf, feedIdsRequest, followsIn, followsRequest } from "./lost-followers.ts";
+import { feedsOf, feedsRequest, followsIn, followsRequest } from "./lost-followers.ts";
+import { heldFor, heldRequest } from "./lost-relays.ts";
 import { arrivalsOf, arrivalsRequest } from "./lost-sends.ts";
 import { Refounder } from "./refounder.ts";
 import { SetAside } from "./set-aside.ts";
@@ -13,19 +14,28 @@ export const lostPartitionsFeature = (runtime: Runtime, { bucket }: FeatureOptio
   const archive = bucket?.own?.archive;
   const aside = new SetAside(runtime);
   const refounder = new Refounder(runtime, archive);
+  const now = (): number => runtime.store.timeAt(runtime.platform.clock.now());
+  const times = { startedAt: 0, unlinkedAt: 0 };
   return {
     refounder,
     operations: {
       ...answering(surveyRequest, ({ input }) =>
-        answerSurvey(runtime, input, { isFounding: refounder.isFounding, hasBucket: !!archive }),
+        answerSurvey(runtime, input, {
+          ...times,
+          isFounding: refounder.isFounding,
+          hasBucket: !!archive,
+        }),
       ),
       ...answering(heldClaimsRequest, ({ input }) => claimsHeldIn(runtime, input)),
       ...answering(followsRequest, ({ input }) => followsIn(runtime, input)),
-      ...answering(feedIdsRequest, ({ input }) => feedIdsOf(runtime, input)),
+      ...answering(feedsRequest, ({ input }) => feedsOf(runtime, input)),
+      ...answering(heldRequest, ({ input }) => heldFor(runtime, input)),
       ...answering(arrivalsRequest, ({ input }) => arrivalsOf(runtime, input)),
     },
     onPartition: (partition) => aside.look(partition),
     onNode: ({ type }) => {
+      if (type === "unlinked") times.unlinkedAt = now();
+      if (type === "started") times.startedAt = now();
       if (type === "started") void aside.list();
       if (type === "leaving" || type === "stopped") refounder.stop();
     },

@@ -3,6 +3,7 @@
  * the source and a relay (`events/README.md`), and the follower's token decides.
  */
 import { entityName, type EntityName, type NodeId, type PartitionId } from "../../model/ids.ts";
+import type { HybridTime } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import { ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
@@ -13,15 +14,16 @@ import { followedField } from "../../state/crdt/field-tag.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { Feed } from "../../state/envelope/feed.ts";
-import { relayFunction, tables } from "../events/messages.ts";
+import { fromTheStart, relayFunction, tables } from "../events/messages.ts";
 import { placeOf, restoreEnrolment, restoreMember } from "../events/resubscribe.ts";
 import { askSurvivor, inGroups } from "./ask-survivor.ts";
+import { awaitedRelays, heldRequest, parkDoubtful, type RelayCall } from "./lost-relays.ts";
 import type { Staged } from "./staged.ts";
 
 /** Asks a partition's primary for the subscriptions of one function's keys, a page at a time. */
 export const followsRequest: RequestName<Question, Page> = "(lost-follows)";
-/** Asks the primary of some sources for the ids of their feeds, which name their relays. */
-export const feedIdsRequest: RequestName<readonly EntityName[], readonly (string | null)[]> =
+/** Asks the primary of some sources about their feeds. */
+export const feedsRequest: RequestName<readonly EntityName[], readonly (FeedInfo | null)[]> =
   "(lost-feeds)";
 
 interface Question {
@@ -38,6 +40,8 @@ interface Page {
 }
 
 type Follow = readonly [follower: EntityName, source: EntityName, token: string];
+/** The id of a feed, which names its relays, and the relays for which its source holds something. */
+type FeedInfo = readonly [id: string, awaitedRelays: readonly string[]];
 type Edit = (draft: Draft) => void;
 
 /** The number of subscriptions that end a page, or that one commit writes. */
@@ -63,10 +67,12 @@ function followsOf({ name, contents }: Entity): Follow[] {
   ]);
 }
 
-export function feedIdsOf(runtime: Runtime, sources: readonly EntityName[]): (string | null)[] {
+export function feedsOf(runtime: Runtime, sources: readonly EntityName[]): (FeedInfo | null)[] {
   return sources.map((name) => {
-    const feed = ledReplica(runtime, runtime.partitions.partitionOf(name)).glance(name)?.feedIfAny;
-    return feed === undefined ? null : new Feed(feed).id;
+    const entity = ledReplica(runtime, runtime.partitions.partitionOf(name)).glance(name);
+    if (entity?.feedIfAny === undefined) return null;
+    const feed = new Feed(entity.feedIfAny);
+    return [feed.id, awaitedRelays(entity, feed)];
   });
 }
 
@@ -78,6 +84,8 @@ export class LostFollowers {
   readonly #functions: readonly string[];
   /** What is to be written into the sources and relays of each partition that has not begun anew yet. */
   readonly #waiting: Map<PartitionId, Map<EntityName, Edit[]>>;
+  /** The surviving source of each lost relay for which it holds something, by the relay's key. */
+  readonly #awaited = new Map<string, EntityName>();
 
   private constructor(runtime: Runtime, lost: readonly PartitionId[]) {
     const { registry } = runtime;
@@ -102,9 +110,13 @@ export class LostFollowers {
     return followers;
   }
 
-  /** Has the staged followers subscribe again, and writes the others into the staged sources and relays. */
-  async mend(staged: Staged): Promise<void> {
-    if (this.#functions.length === 0) return;
+  /**
+   * Has the staged followers subscribe again, and writes the others into the staged sources and relays.
+   * @param cutOffAt the time after which no call can have reached a lost owner
+   * @returns the number of deliveries that it has kept as failed sends
+   */
+  async mend(staged: Staged, cutOffAt: HybridTime): Promise<number> {
+    if (this.#functions.length === 0) return 0;
     for await (const entity of staged.entities()) {
       const follows = followsOf(entity);
       if (follows.length === 0) continue;
@@ -113,6 +125,7 @@ export class LostFollowers {
         for (const [, source, token] of follows) feed.set(tables.untold, source, token);
       });
     }
+    const doubts = await this.#askSources(staged, cutOffAt);
     for (const [partition, keys] of this.#waiting) {
       if (!(partition in staged.replicas)) continue;
       for (const [name, edits] of keys) {
@@ -123,6 +136,37 @@ export class LostFollowers {
       }
       this.#waiting.delete(partition);
     }
+    let count = 0;
+    for (const [relay, calls] of doubts)
+      count += await parkDoubtful(this.#runtime, staged, relay, calls);
+    return count;
+  }
+
+  /**
+   * Writes the subscriptions that wait at surviving sources into the staged relays, with their true first
+   * events. Returns the calls that each relay may have had.
+   */
+  async #askSources(
+    staged: Staged,
+    cutOffAt: HybridTime,
+  ): Promise<Map<EntityName, readonly RelayCall[]>> {
+    const runtime = this.#runtime;
+    const doubts = new Map<EntityName, readonly RelayCall[]>();
+    await inGroups([...this.#awaited], async ([relayKey, source]) => {
+      const relay = entityName(relayFunction, relayKey);
+      if (!staged.has(relay)) return;
+      const partition = runtime.partitions.partitionOf(source);
+      const question = { source, relayKey, cutOffAt };
+      const { starts, doubtful } = await askSurvivor(runtime, partition, heldRequest, question);
+      if (doubtful.length > 0) doubts.set(relay, doubtful);
+      const left = [...starts];
+      await staged.changeInSteps(relay, (draft) => {
+        for (const [member, from] of left.splice(0, followsAtOnce))
+          addMember(draft, relayKey, member, from);
+        return left.length === 0;
+      });
+    });
+    return doubts;
   }
 
   async #collect(partition: PartitionId, functionName: string): Promise<void> {
@@ -135,14 +179,14 @@ export class LostFollowers {
       for (const follow of follows) {
         const feedId = feedIds.get(follow[1]);
         if (this.#isWaiting(follow[1])) this.#noteAtSource(follow);
-        else if (typeof feedId === "string") this.#noteAtRelay(follow, feedId);
+        else if (feedId !== undefined) this.#noteAtRelay(follow, feedId);
       }
       after = last;
     }
   }
 
-  /** Finds the ids of the feeds of the sources that have survived. */
-  async #askFeedIds(follows: readonly Follow[]): Promise<Map<EntityName, string | null>> {
+  /** Finds the ids of the feeds of the sources that have survived, and notes the lost relays that they wait for. */
+  async #askFeedIds(follows: readonly Follow[]): Promise<Map<EntityName, string>> {
     const runtime = this.#runtime;
     const byNode = new Map<NodeId, EntityName[]>();
     for (const source of new Set(follows.map(([, name]) => name))) {
@@ -150,13 +194,22 @@ export class LostFollowers {
       if (this.#isWaiting(source) || this.#leavesOut(node)) continue;
       if (byNode.get(node)?.push(source) === undefined) byNode.set(node, [source]);
     }
-    const feedIds = new Map<EntityName, string | null>();
+    const feedIds = new Map<EntityName, string>();
     for (const sources of byNode.values()) {
       const partition = runtime.partitions.partitionOf(sources[0]!);
-      const answers = await askSurvivor(runtime, partition, feedIdsRequest, sources);
-      sources.forEach((source, index) => feedIds.set(source, answers[index]!));
+      const answers = await askSurvivor(runtime, partition, feedsRequest, sources);
+      for (const [index, source] of sources.entries()) {
+        const [feedId, relayKeys = []] = answers[index] ?? [];
+        if (feedId !== undefined) feedIds.set(source, feedId);
+        this.#noteAwaited(source, relayKeys);
+      }
     }
     return feedIds;
+  }
+
+  #noteAwaited(source: EntityName, relayKeys: readonly string[]): void {
+    for (const key of relayKeys)
+      if (this.#isWaiting(entityName(relayFunction, key))) this.#awaited.set(key, source);
   }
 
   #noteAtSource([follower, source, token]: Follow): void {
@@ -166,12 +219,9 @@ export class LostFollowers {
   /** The events that have waited for a lost relay arrive as soon as it opens, so it must have its members by then. */
   #noteAtRelay([follower, , token]: Follow, feedId: string): void {
     const { relayKey, member } = placeOf(this.#runtime, feedId, follower, token);
-    this.#note(entityName(relayFunction, relayKey), (draft) => {
-      // A relay is marked as deleted, so that it is removed with its last member.
-      draft.delete();
-      if (draft.feed.get(tables.members, member) === undefined)
-        restoreMember(draft, relayKey, member);
-    });
+    this.#note(entityName(relayFunction, relayKey), (draft) =>
+      addMember(draft, relayKey, member, fromTheStart),
+    );
   }
 
   #note(name: EntityName, edit: Edit): void {
@@ -193,4 +243,12 @@ export class LostFollowers {
     this.areIncomplete ||= isTooOld;
     return isTooOld;
   }
+}
+
+/** Writes a subscription into a relay, unless it is there. */
+function addMember(draft: Draft, relayKey: string, member: string, from: number): void {
+  // A relay is marked as deleted, so that it is removed with its last member.
+  draft.delete();
+  if (draft.feed.get(tables.members, member) === undefined)
+    restoreMember(draft, relayKey, member, from);
 }

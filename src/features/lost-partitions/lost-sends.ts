@@ -3,7 +3,7 @@
  * and their targets may have forgotten them, so delivering them again could run them twice.
  */
 import { LatticeError } from "../../model/error.ts";
-import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { entityName, splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
@@ -15,7 +15,7 @@ import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import { freedOperation } from "../../state/housekeeping.ts";
 import * as messages from "../events/messages.ts";
-import { hasBacklog, withdrawBacklog } from "../events/withdraw.ts";
+import { countQueued, hasBacklog, withdrawBacklog } from "../events/withdraw.ts";
 import { askSurvivor } from "./ask-survivor.ts";
 import type { Staged } from "./staged.ts";
 
@@ -30,6 +30,17 @@ type Send = readonly [target: EntityName, caller: string, number: number, sentAt
 type Arrival = "done" | "due" | "refused" | "unknown";
 /** What each lost partition is loaded from. */
 type Sources = ReadonlyMap<PartitionId, unknown>;
+
+export interface Settlement {
+  /** The number of sends and events that may have arrived, and are kept as failed sends. */
+  unknownCount: number;
+  /**
+   * The number of those that are delivered to loaded keys, and the functions of these keys. Nothing tells whether
+   * their handlers ran after the instant, or what they did to keys that have survived.
+   */
+  repeatedCount: number;
+  readonly repeatedAt: Set<string>;
+}
 
 /** The calls that do no harm if they arrive twice. */
 const repeatable = new Set([
@@ -59,34 +70,40 @@ export function arrivalsOf(runtime: Runtime, sends: readonly Send[]): Arrival[] 
 /**
  * Removes the staged sends that have arrived, and keeps the sends and events that may have as
  * failed sends.
- * @returns the number of those whose fate is unknown
  */
 export async function settleSends(
   runtime: Runtime,
   staged: Staged,
   sources: Sources,
-): Promise<number> {
+): Promise<Settlement> {
   const error = new LatticeError(
     "unavailable",
     "its sender was loaded from the bucket, and it may have arrived before: check the target, then retry or discard it",
   );
   const { partitions, routes } = runtime;
+  const settlement = { unknownCount: 0, repeatedCount: 0, repeatedAt: new Set<string>() };
   // A cluster that goes back to one instant as a whole has nothing to settle.
-  if (sources.size === routes.partitionCount && new Set(sources.values()).size === 1) return 0;
+  if (sources.size === routes.partitionCount && new Set(sources.values()).size === 1)
+    return settlement;
   const sourceOf = (name: EntityName): unknown => sources.get(partitions.partitionOf(name));
   // A target that is loaded from the same instant has the record if it has the effect.
   const isUndone = (sender: EntityName, call: SendRequest): boolean =>
     !passedOn.has(call.operation) && sourceOf(targetOf(call)) === sourceOf(sender);
-  let unknownCount = 0;
+  const noteRepeated = (target: EntityName, count: number): void => {
+    if (count === 0 || sourceOf(target) === undefined || target.startsWith("latticework.")) return;
+    settlement.repeatedCount += count;
+    settlement.repeatedAt.add(splitEntityName(target).functionName);
+  };
   for await (const entity of staged.entities()) {
     const { name } = entity;
     const entries = entity.outbox.entries.filter(({ operation }) => !repeatable.has(operation));
     if (entries.length === 0 && !hasBacklog(entity)) continue;
     const asked = entries.filter((entry) => !isUndone(name, entry));
+    for (const entry of entries) if (isUndone(name, entry)) noteRepeated(targetOf(entry), 1);
     const arrivals = await askTargets(runtime, name, asked, sources);
     const withFate = (fate: Arrival) => asked.filter((entry) => arrivals.get(entry) === fate);
     const unknown = withFate("unknown").map((entry) => ({ entry, error }));
-    unknownCount += unknown.length;
+    settlement.unknownCount += unknown.length;
     staged.change(name, {}, (draft) => {
       draft.confirmSent(withFate("done"));
       recordFailures(draft, unknown);
@@ -101,11 +118,12 @@ export async function settleSends(
     await staged.changeInSteps(name, (draft) => {
       const { calls, isDone } = withdrawBacklog(draft, runtime, isDue);
       parkCalls(draft, calls, error);
-      unknownCount += calls.length;
+      settlement.unknownCount += calls.length;
       return isDone;
     });
+    for (const [target, count] of countQueued(staged.find(name)!)) noteRepeated(target, count);
   }
-  return unknownCount;
+  return settlement;
 }
 
 function targetOf({ functionName, key }: SendRequest): EntityName {

@@ -13,10 +13,10 @@ import { loadPartitions, withWayOut } from "../bucket/starting/load.ts";
 import { LostClaims } from "./lost-claims.ts";
 import { restoreCode } from "./lost-code.ts";
 import { LostFollowers } from "./lost-followers.ts";
-import { settleSends } from "./lost-sends.ts";
+import { settleSends, type Settlement } from "./lost-sends.ts";
 import { batchesOf, findSources, type Source } from "./sources.ts";
 import { Staged } from "./staged.ts";
-import { confirmLoss, survey, type Survey } from "./survey.ts";
+import { confirmLoss, cutOffTime, survey, type Survey } from "./survey.ts";
 
 const retryMs = 1_000;
 const pollMs = 20;
@@ -126,7 +126,7 @@ export class Refounder {
     if (epoch > epochMax)
       throw refusal("this cluster has lost partitions too often: move it with a backup");
     await this.#setLeftoversAside(lost);
-    await this.#refound(lost, sources, epoch).catch(async (error: unknown) => {
+    await this.#refound(found, sources, epoch).catch(async (error: unknown) => {
       throw this.#archive === undefined ? error : await withWayOut(error, this.#archive);
     });
   }
@@ -157,12 +157,13 @@ export class Refounder {
   }
 
   async #refound(
-    lost: readonly PartitionId[],
+    found: Survey,
     sources: ReadonlyMap<PartitionId, Source> | undefined,
     epoch: number,
   ): Promise<void> {
     const runtime = this.#runtime;
     const outcome = this.#outcome;
+    const { lost } = found;
     const claims = await LostClaims.find(runtime, lost);
     const followers = await LostFollowers.find(runtime, lost);
     const bytesMax = sharesAtStart.lostPartitions * runtime.platform.heapBytesMax;
@@ -170,14 +171,15 @@ export class Refounder {
     for (const { partitions, source } of batches as Iterable<Batch>) {
       const staged = new Staged(runtime, partitions, epoch, () => this.#checkRunning());
       if (source !== undefined) await loadPartitions(runtime.platform, source, partitions, staged);
-      const doubtfulSendCount = source ? await settleSends(runtime, staged, sources!) : 0;
+      const sends = source && (await settleSends(runtime, staged, sources!));
       const duplicates = await claims.mend(staged);
-      await followers.mend(staged);
+      const parkedCount = await followers.mend(staged, cutOffTime(found));
       const lostReleases = await restoreCode(runtime, staged);
       staged.open(await confirmLoss(runtime, { partitions, epoch }));
       outcome.lostCount -= partitions.length;
       outcome.refoundedCount += partitions.length;
-      outcome.doubtfulSendCount += doubtfulSendCount;
+      outcome.doubtfulSendCount += parkedCount;
+      if (sends !== undefined) addSettlement(outcome, sends);
       if (followers.areIncomplete) outcome.mayLackFollowers = true;
       if (lostReleases.length > 0) outcome.lostReleases = lostReleases;
       outcome.duplicateCount += duplicates.length;
@@ -198,6 +200,16 @@ export class Refounder {
 interface Batch {
   readonly partitions: readonly PartitionId[];
   readonly source?: Source;
+}
+
+function addSettlement(outcome: Outcome, sends: Settlement): void {
+  outcome.doubtfulSendCount += sends.unknownCount;
+  if (sends.repeatedCount === 0) return;
+  const { count = 0, functions = [] } = outcome.repeated ?? {};
+  outcome.repeated = {
+    count: count + sends.repeatedCount,
+    functions: [...new Set([...functions, ...sends.repeatedAt])].sort(),
+  };
 }
 
 function blank(): Outcome {

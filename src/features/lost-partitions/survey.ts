@@ -8,6 +8,7 @@ import {
   type ProcessId,
 } from "../../model/ids.ts";
 import { epochOf } from "../../model/term.ts";
+import type { HybridTime } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 
@@ -22,7 +23,7 @@ interface Question {
   readonly epoch: number;
 }
 
-interface Answer extends Abilities {
+interface Answer extends Condition {
   readonly process: ProcessId;
   /** The other nodes that may hold a copy, as far as this one knows. */
   readonly others: readonly NodeId[];
@@ -34,9 +35,12 @@ interface Answer extends Abilities {
   readonly standings: string;
 }
 
-interface Abilities {
+interface Condition {
   readonly isFounding: boolean;
   readonly hasBucket: boolean;
+  /** When the process started, and when it last lost a link, or 0. Nodes of protocol 14 say neither. */
+  readonly startedAt?: HybridTime;
+  readonly unlinkedAt?: HybridTime;
 }
 
 export interface Survey {
@@ -53,7 +57,7 @@ const announced = new WeakMap<Runtime, number>();
 export async function answerSurvey(
   runtime: Runtime,
   { partitions: asked, epoch }: Question,
-  abilities: Abilities,
+  condition: Condition,
 ): Promise<Answer> {
   const { self, boot, disk, partitions } = runtime;
   const known = Math.max(announced.get(runtime) ?? 0, disk?.owner?.epoch ?? 0);
@@ -69,7 +73,7 @@ export async function answerSurvey(
     return [promised, synced, position];
   });
   return {
-    ...abilities,
+    ...condition,
     process: processId(self, boot),
     others: othersOf(runtime),
     held: replicas.filter(([, replica]) => replica.mayLead).map(([partition]) => partition),
@@ -110,6 +114,15 @@ export async function survey(runtime: Runtime, question: Question): Promise<Surv
     awaited: [...others].filter((node) => !heard.has(node) && !isGone(node)).sort(),
     lost: [...Array(routes.partitionCount).keys()].filter((partition) => !held.has(partition)),
   };
+}
+
+/**
+ * Returns a time after which no surviving node can have sent a call to a lost owner: when the last link
+ * broke. If all survivors have started since, none has seen that, and the first start takes its place.
+ */
+export function cutOffTime({ answers }: Survey): HybridTime {
+  const firstStart = Math.min(...answers.map(({ startedAt }) => startedAt ?? Infinity));
+  return Math.max(firstStart, ...answers.map(({ unlinkedAt }) => unlinkedAt ?? 0));
 }
 
 /**

@@ -1,6 +1,8 @@
 /** Events that were on their way when their source, relay or recipient was lost. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { relayOperation } from "../../../src/features/events/messages.ts";
+import { Delivery } from "../../../src/runtime/outbox/delivery.ts";
 import { setUpRooms } from "./rooms.ts";
 import { recoveries } from "./site.ts";
 
@@ -81,3 +83,54 @@ for (const { way, hasBucket } of recoveries)
     assert.deepEqual(await site.counts("ledger", [to]), [10]);
     site.assertNoDefects();
   });
+
+for (const { way, hasBucket } of recoveries)
+  test(`events, ${way}: one that a lost relay may have passed on is kept as failed, not heard twice`, async (t) => {
+    const site = await setUpRooms(hasBucket, 16);
+    const room = site.untouched("room")[0]!;
+    const fans = site.untouched("fan").slice(0, 24);
+    await site.all(fans.map((key) => site.fan(key).join(room)));
+    await site.saveForTheLastTime();
+    // The relays pass the event on, but its source never learns that.
+    const { prototype } = Delivery;
+    const answered = t.mock.method(
+      prototype,
+      "answered",
+      new Proxy(Reflect.get(prototype, "answered"), {
+        apply: (original, delivery: Delivery, input: unknown[]): unknown =>
+          delivery.operation === relayOperation || Reflect.apply(original, delivery, input),
+      }),
+    );
+    await site.all([site.room(room).say(1)]);
+    assert.deepEqual(new Set(await site.counts("fan", fans)), new Set([1]));
+    site.lose();
+    answered.mock.restore();
+    await site.untilDead("d");
+    await site.all([site.room(room).say(2)]);
+    const said = await site.bringBack();
+    await site.time.sleep(60_000);
+    assert.deepEqual(new Set(await site.counts("fan", fans)), new Set([3]));
+    const targets = site.failed().map(({ target }) => target);
+    assert.ok(targets.length > 1 && targets.every((target) => target.startsWith("fan/")));
+    assert.equal(new Set(targets).size, targets.length);
+    assert.match(said, new RegExp(`${targets.length} sends may have arrived already`));
+    site.assertNoDefects();
+  });
+
+test("events, from the bucket: forget counts those between loaded keys, whose handlers may run again", async () => {
+  const site = await setUpRooms(true);
+  const to = site.keysOf("ledger", true)[0]!;
+  site.stuck.add(to);
+  await site.all([site.room(site.keysOf("room", true)[0]!).sell({ to, count: 700 })]);
+  await site.saveForTheLastTime();
+  site.stuck.clear();
+  await site.all([]);
+  site.lose();
+  assert.match(
+    await site.bringBack(),
+    /run again: up to 700, on keys of ledger\. .* happens twice/,
+  );
+  await site.rest();
+  assert.deepEqual([await site.counts("ledger", [to]), site.failed()], [[700], []]);
+  site.assertNoDefects();
+});

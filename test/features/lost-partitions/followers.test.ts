@@ -51,6 +51,30 @@ for (const { way, hasBucket } of recoveries)
     site.assertNoDefects();
   });
 
+for (const { way, hasBucket } of recoveries)
+  test(`followers, ${way}: one that begins during the outage hears no earlier event, and one that follows again misses none`, async () => {
+    const site = await setUpRooms(hasBucket);
+    const room = site.untouched("room")[0]!;
+    const fans = site.untouched("fan");
+    const [early, late] = [fans.slice(0, 20), fans.slice(20, 60)];
+    const join = (keys: string[]) => site.all(keys.map((key) => site.fan(key).join(room)));
+    await site.saveForTheLastTime();
+    await join(early);
+    assert.ok(site.relayFates(room).includes(true));
+    site.lose();
+    await site.untilDead("d");
+    await site.all([site.room(room).say(5)]);
+    await join([...early, ...late]);
+    await site.all([site.room(room).say(1)]);
+    await join(late);
+    await site.bringBack();
+    await site.rest();
+    assert.deepEqual(new Set(await site.counts("fan", early)), new Set([6]));
+    assert.deepEqual(new Set(await site.counts("fan", late)), new Set([1]));
+    assert.deepEqual(site.failed(), []);
+    site.assertNoDefects();
+  });
+
 test("followers, begun empty: an attempt that fails at its end is repeated in full", async (t) => {
   const site = await setUpRooms(false);
   const fans = site.keysOf("fan", false).slice(0, 8);

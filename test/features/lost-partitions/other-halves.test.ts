@@ -29,13 +29,14 @@ for (const [afterMs, wasDelivered] of [
     }
     bank.kill(victims);
     bank.bucket.isDown = false;
-    const { doubtfulSendCount } = await bank.forget();
+    const { doubtfulSendCount, repeated } = await bank.forget();
     bank.gate.isOpen = true;
     await time.sleep(60_000);
     const counts = targets.map((target) => bank.inbox(target).count());
     assert.deepEqual(await time.settled(Promise.all(counts)), [1, 1]);
     const failed = bank.cluster.running().flatMap((node) => node.failedSends({}));
     assert.deepEqual([doubtfulSendCount, failed.length], afterMs > 0 ? [1, 1] : [0, 0]);
+    assert.deepEqual(repeated, { count: 1, functions: ["inbox"] });
     bank.assertNoDefects();
   });
 

@@ -3,7 +3,7 @@ import { committedEntity } from "../../../scripts/simulation/judges/committed-en
 import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
 import { relayFunction, tables } from "../../../src/features/events/messages.ts";
 import { Feed } from "../../../src/state/envelope/feed.ts";
-import { setUp } from "./site.ts";
+import { setUp, victims } from "./site.ts";
 
 export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
   /** The keys whose handlers wait. */
@@ -64,6 +64,13 @@ export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
       time.settled(
         Promise.all(keys.map((key) => site.node("a").get<typeof fan>(name, key).count())),
       ),
+    /** Keys of a function that have no owner among the victims, and so work during the outage. */
+    untouched: (name: "room" | "fan") =>
+      site.keysOf(name, false).filter((key) => {
+        const { routes, partitions } = site.node("a").parts;
+        const owners = routes.ownersOf(partitions.partitionOf(`${name}/${key}`));
+        return !owners.some((owner) => victims.includes(owner));
+      }),
     failed: () => cluster.running().flatMap((node) => node.failedSends({ limit: 10_000 })),
     /** For each relay of a room, whether it is lost. */
     relayFates: (key: string): boolean[] =>
