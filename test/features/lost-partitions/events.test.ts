@@ -114,6 +114,9 @@ for (const { way, hasBucket } of recoveries)
     assert.ok(targets.length > 1 && targets.every((target) => target.startsWith("fan/")));
     assert.equal(new Set(targets).size, targets.length);
     assert.match(said, new RegExp(`${targets.length} sends may have arrived already`));
+    const { sender, id, target } = site.failed()[0]!;
+    await site.all([site.node("a").redeliver(sender, id)]);
+    assert.deepEqual(await site.counts("fan", [target.slice("fan/".length)]), [4]);
     site.assertNoDefects();
   });
 
