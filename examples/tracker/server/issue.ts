@@ -1,15 +1,24 @@
 /** An issue with its comments. Only its team reads and changes it. */
 import { crdt, internal, words } from "latticework";
+import { z } from "zod";
 import { define } from "./define.ts";
 
-export const statuses = ["open", "started", "done"] as const;
-export type Status = (typeof statuses)[number];
-type Head = { number: number; title: string; author: string; status: Status };
+export const status = z.enum(["open", "started", "done"]);
+export type Status = z.output<typeof status>;
+
+// These schemas check what is stored. Give a new field a default, and old data is read with it.
+const Head = z.object({
+  number: z.int().default(0),
+  title: z.string().default(""),
+  author: z.string().default(""),
+  status: status.default("open"),
+});
+const Comment = z.object({ author: z.string(), text: z.string(), at: z.number() });
 
 export const issue = define({
   state: {
-    head: crdt.record<Head>({ number: 0, title: "", author: "", status: "open" }),
-    comments: crdt.table<{ author: string; text: string; at: number }, number>(),
+    head: crdt.record(Head),
+    comments: crdt.table<z.output<typeof Comment>, number>(Comment),
   },
   index: {
     number: ({ head }) => head.get("number"),

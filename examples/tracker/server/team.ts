@@ -9,12 +9,11 @@ import { crdt, handler, type QueryContext } from "latticework";
 import { z } from "zod";
 import { define } from "./define.ts";
 import { refuse, text, username } from "./inputs.ts";
-import { issue, statuses } from "./issue.ts";
+import { issue, status } from "./issue.ts";
 import { user } from "./user.ts";
 
 const membersMax = 200;
 const number = z.int().positive();
-const status = z.enum(statuses);
 const cursor = z.string().optional();
 const filter = z.object({ status: status.optional(), search: z.string().default(""), cursor });
 
