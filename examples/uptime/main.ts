@@ -1,10 +1,17 @@
 /** `npx tsx examples/uptime/main.ts`: the second version of a function reads the rows of the first. */
+import type { Functions } from "latticework";
+import { connect } from "latticework/client";
 import { startNode } from "latticework/node";
 import { functions } from "./functions.ts";
 import { functions as version1 } from "./version-1.ts";
 
-await using node = await startNode({ functions: version1, listen: { port: 0 }, logger: "error" });
-const shop = node.get("monitor", "shop");
+await using node = await startNode<Functions>({
+  functions: version1,
+  listen: { port: 0 },
+  logger: "error",
+});
+await using client = await connect<typeof functions>({ nodes: [node.address] });
+const shop = client.get("monitor", "shop");
 
 await shop.record({ date: "2027-01-04", pingMs: 80 });
 await shop.record({ date: "2027-01-04", pingMs: null });
