@@ -1,9 +1,8 @@
 /**
- * Jobs that run by the calendar, one per key. A job keeps one timer, for the next time that it is due; each
- * run sets the timer for the one after, in the same commit. So a job runs once each time, whatever dies.
+ * Jobs that run by the calendar, one per key. A job's timer moves to its next time in the same commit
+ * as the run, so the job runs once each time, even if a node dies.
  */
-import { crdt, defineFunction } from "latticework";
-import { nextTime, readCalendar } from "./calendar.ts";
+import { crdt, defineFunction, type TimerView } from "latticework";
 
 const timer = "next";
 
@@ -11,38 +10,29 @@ export const job = defineFunction({
   description: "Runs when its calendar says so.",
   // Of two sides of a split one at most may run it.
   whenSplit: "refuse",
-  state: { calendar: crdt.register(""), runs: crdt.counter() },
+  state: { runs: crdt.counter() },
   handlers: {
     /** `0 3 * * *`: every night at three, in UTC. Returns when it runs first. */
-    plan(ctx, calendar: string): string {
-      try {
-        const at = nextTime(readCalendar(calendar), ctx.now());
-        if (at === undefined) throw new RangeError(`"${calendar}" is never`);
-        ctx.state.calendar.set(calendar);
-        ctx.schedule("run", { at, id: timer });
-        return new Date(at).toISOString();
-      } catch (error) {
-        if (!(error instanceof RangeError)) throw error;
-        return ctx.fail("invalid_argument", error.message);
-      }
+    plan(ctx, cron: string): string {
+      ctx.schedule("run", { cron, id: timer });
+      return nextRun(ctx.timers());
     },
     stop: (ctx) => ctx.cancelTimer(timer),
     run(ctx) {
       const dueAt = ctx.caller.type === "timer" ? ctx.caller.at : ctx.now();
-      const at = nextTime(readCalendar(ctx.state.calendar.value), ctx.now());
-      if (at !== undefined) ctx.schedule("run", { at, id: timer });
       ctx.state.runs.add(1);
       ctx.send(journal, "all").note({ job: ctx.key, dueAt });
     },
   },
   queries: {
     runs: (ctx) => ctx.state.runs.value,
-    next(ctx): string {
-      const at = ctx.timers().find(({ id }) => id === timer)?.at;
-      return at === undefined ? "never" : new Date(at).toISOString();
-    },
+    next: (ctx) => nextRun(ctx.timers()),
   },
 });
+
+function nextRun([pending]: readonly TimerView[]): string {
+  return pending === undefined ? "never" : new Date(pending.at).toISOString();
+}
 
 /** What jobs do is theirs; here they write down that they ran. */
 export const journal = defineFunction({

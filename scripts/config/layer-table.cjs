@@ -74,6 +74,7 @@ exports.layers = {
   ring: { imports: ["model", "codec"], ...pure },
   "ring/candidates": { imports: [], libraries: ["hashring", "@noble/hashes"], ...pure },
   state: { imports: ["model", "codec", "definition"], libraries: ["yjs"], ...pure },
+  "state/envelope/calendar": { imports: [], libraries: ["croner"], ...pure },
   transport: { imports: ["model", "platform", "wire"] },
   "transport/browser": { imports: [], globals: ["WebSocket"] },
   "transport/node": {

@@ -123,7 +123,6 @@ type Context = HandlerContext<typeof state> &
   FailedTaskControls & {
     readonly emit: (name: "rejected", data: Unpublishable) => void;
     readonly start: (name: "publish", job: Job, options: StartOptions) => string;
-    readonly cancelTask: (id: string) => boolean;
   };
 
 /**

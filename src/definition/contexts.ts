@@ -12,6 +12,7 @@ import type { EventOf } from "./events.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { FunctionSearcher } from "./search.ts";
 import type { Live, Shape, View } from "./kinds.ts";
+import type { Omittable } from "./omittable.ts";
 import type { Sender } from "./calling/sender.ts";
 import type { TaskView } from "./task-view.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
@@ -113,8 +114,18 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   ) => Promise<R>;
 }
 
+/** The part of a handler's context that cancels tasks. */
+export type TaskCancelling = Omittable<{
+  /**
+   * Cancels a task and aborts its running steps, without undoing their effects. Returns whether the
+   * task was in progress.
+   */
+  readonly cancelTask: (id: string) => boolean;
+}>;
+
 /** The `ctx` of a handler whose function has the state `S`. */
-export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claiming {
+export interface HandlerContext<S>
+  extends Omit<QueryContext<S>, "state">, Claiming, TaskCancelling {
   /** The state to read and change. All changes of a run take effect together, or none does. */
   readonly state: Live<S>;
   /**
@@ -178,12 +189,13 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
   /**
    * Runs a handler of this entity later, by its name. The timer is kept with the state and its
    * copies, so it survives crashes, and its handler takes effect once. A run that throws schedules
-   * nothing. While no node can run it, the timer waits; a periodic one then runs once for all
-   * missed periods.
+   * nothing. While no node can run it, the timer waits; one with `every` or `cron` then runs once
+   * for all the times that it has missed.
    *
    * @returns the timer's id
-   * @throws LatticeError `not_found` for an unknown handler, `invalid_argument` for an invalid time
-   *   or id, `too_large` for an oversized input, `overloaded` beyond 256 timers
+   * @throws LatticeError `not_found` for an unknown handler, `invalid_argument` for an invalid time,
+   *   calendar or id, `too_large` for an oversized input, `overloaded` beyond 256 timers,
+   *   `failed_precondition` for `cron` until an upgrade from 0.7.0 is finished
    * @example
    * ```ts
    * import { defineFunction } from "latticework";

@@ -9,13 +9,14 @@ import { checkKnownNames } from "./checks/known-names.ts";
 import { tooManyArguments } from "./calling/one-input.ts";
 import { isRecord } from "./checks/options.ts";
 
-/** When a timer is due: exactly one of `inMs`, `at` and `every`, by the cluster's clock. */
+/** When a timer is due: exactly one of `inMs`, `at`, `every` and `cron`, by the cluster's clock. */
 export type ScheduleOptions = (
   | {
       /** The delay from now in milliseconds, 0 … ten years. */
       readonly inMs: number;
       readonly at?: undefined;
       readonly every?: undefined;
+      readonly cron?: undefined;
     }
   | {
       /**
@@ -25,12 +26,30 @@ export type ScheduleOptions = (
       readonly at: number | Date;
       readonly inMs?: undefined;
       readonly every?: undefined;
+      readonly cron?: undefined;
     }
   | {
       /** The period in milliseconds, 1,000 … ten years; the timer is first due after one period. */
       readonly every: number;
       readonly inMs?: undefined;
       readonly at?: undefined;
+      readonly cron?: undefined;
+    }
+  | {
+      /**
+       * The times at which the timer fires, as `minute hour day month weekday`: `"0 9 * * MON-FRI"`
+       * is nine o'clock on weekdays. At most 256 characters. A time that daylight saving skips or
+       * repeats fires once.
+       */
+      readonly cron: string;
+      /**
+       * The IANA name of the time zone of `cron`, such as `"Europe/Berlin"`.
+       * @default "UTC"
+       */
+      readonly timeZone?: string | undefined;
+      readonly inMs?: undefined;
+      readonly at?: undefined;
+      readonly every?: undefined;
     }
 ) & {
   /**
@@ -57,8 +76,12 @@ export interface TimerView {
   readonly handler: string;
   /** When the timer is due, in milliseconds since the epoch. */
   readonly at: number;
-  /** The timer's period in milliseconds; absent if it fires once. */
+  /** The timer's period in milliseconds; absent unless it was set with `every`. */
   readonly every?: number;
+  /** The timer's cron expression; absent unless it was set with `cron`. */
+  readonly cron?: string;
+  /** The time zone of `cron`. */
+  readonly timeZone?: string;
   readonly input: Value | undefined;
 }
 
@@ -67,6 +90,8 @@ export const timerIdLengthMax = 128;
 /** The maximum delay or period of a timer, in milliseconds: ten years. */
 export const timerDelayMsMax = 10 * 365 * 24 * 3_600_000;
 export const timerPeriodMsMin = 1_000;
+/** The maximum length of a cron expression, and of the name of a time zone. */
+const calendarLengthMax = 256;
 const graceMsDefault = 5_000;
 const graceMsMax = 3_600_000;
 
@@ -75,30 +100,46 @@ const graceMsMax = 3_600_000;
  * and lone surrogates, which UTF-8 cannot encode, so that different ids could collide.
  */
 const printable = /^[^\p{Cc}\p{Cs}]+$/u;
-const optionNames = ["inMs", "at", "every", "id"];
+const optionNames = ["inMs", "at", "every", "cron", "timeZone", "id"];
 
-/** A timer's first due time and its period, in whole milliseconds. */
+/** The times that match a cron expression in a time zone. */
+export type Calendar = { readonly cron: string; readonly timeZone: string };
+
+/** How a timer repeats: after a period in milliseconds, or by a calendar. */
+export type Repetition = number | Calendar;
+
+/** A timer's first due time, in whole milliseconds, and how it repeats. */
 export interface Due {
   /** When the timer is first due, in milliseconds since the epoch. */
   readonly at: number;
-  readonly every: number | undefined;
+  readonly every: Repetition | undefined;
 }
 
 /**
  * Validates the timing options of `ctx.schedule`, and returns when the timer is first due.
  * @param now the current time on the cluster's clock
+ * @param nextTimeOf finds a calendar's next time. It is passed in so that browsers, which load this
+ *   layer, do not load the cron parser.
  * @throws LatticeError `invalid_argument`
  */
-export function dueOf(when: ScheduleOptions, now: number): Due {
+export function dueOf(
+  when: ScheduleOptions,
+  now: number,
+  nextTimeOf: (calendar: Calendar, after: number) => number,
+): Due {
   if (typeof when !== "object" || (when as unknown) === null) {
-    throw invalid("it needs to know when the timer is due: { inMs }, { at } or { every }");
+    throw invalid(
+      "it needs to know when the timer is due: { inMs }, { at }, { every } or { cron }",
+    );
   }
   checkKnownNames("ctx.schedule", "option", Object.keys(when), optionNames);
   const { inMs, at, every } = when;
-  const given = [inMs, at, every].filter((option) => option !== undefined);
+  const calendar = calendarOf(when);
+  const given = [inMs, at, every, calendar].filter((option) => option !== undefined);
   if (given.length !== 1) {
-    throw invalid(`it takes exactly one of inMs, at and every, not ${given.length}`);
+    throw invalid(`it takes exactly one of inMs, at, every and cron, not ${given.length}`);
   }
+  if (calendar !== undefined) return { at: nextTimeOf(calendar, now), every: calendar };
   if (inMs !== undefined) {
     demand(inMs, 0, timerDelayMsMax, "inMs must be milliseconds from 0 to ten years");
     return { at: Math.ceil(now + inMs), every: undefined };
@@ -112,6 +153,34 @@ export function dueOf(when: ScheduleOptions, now: number): Due {
   const most = now + timerDelayMsMax;
   demand(time, 0, most, "at must be a date, or milliseconds since 1970, at most ten years ahead");
   return { at: Math.ceil(time), every: undefined };
+}
+
+/**
+ * Returns the calendar that a timer's options name, if any. Its texts are not parsed yet.
+ * @throws LatticeError `invalid_argument`
+ */
+export function calendarOf({
+  cron,
+  timeZone,
+}: {
+  readonly cron?: unknown;
+  readonly timeZone?: unknown;
+}): Calendar | undefined {
+  if (cron === undefined) {
+    if (timeZone === undefined) return undefined;
+    throw invalid("timeZone applies only to cron: add cron, or leave timeZone out");
+  }
+  return {
+    cron: calendarText("cron", cron),
+    timeZone: timeZone === undefined ? "UTC" : calendarText("timeZone", timeZone),
+  };
+}
+
+/** Returns the options with which a timer repeats in this way, as lists and exports show them. */
+export function repetitionOptions(
+  every: Repetition | undefined,
+): Pick<TimerView, "every" | "cron" | "timeZone"> {
+  return typeof every === "number" ? { every } : { ...every };
 }
 
 /**
@@ -132,6 +201,12 @@ export function checkTimerId(id: unknown): asserts id is string {
   if (isUsable) return;
   const most = String(timerIdLengthMax);
   throw invalid(`the id of a timer needs 1 … ${most} printable characters`);
+}
+
+function calendarText(name: string, value: unknown): string {
+  if (typeof value === "string" && value.length <= calendarLengthMax) return value;
+  const wanted = `${name} must be a string of at most ${calendarLengthMax} characters`;
+  throw new DataError("invalid_argument", `a timer (got ${shown(value)})`, wanted);
 }
 
 /** Recognizes a `Date` by its shape, because it may come from another realm. */

@@ -31,6 +31,7 @@ export type {
   RefusalCode,
   StatelessContext,
   StatelessQueryContext,
+  TaskCancelling,
   Trace,
   Transacted,
 } from "../definition/contexts.ts";

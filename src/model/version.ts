@@ -5,4 +5,4 @@ export const version = "0.8.0";
 export const oldestFormat = 12;
 
 /** The newest cluster format that this version knows (`runtime/cluster/format-steps.ts`). */
-export const newestFormat = 12;
+export const newestFormat = 13;

@@ -15,7 +15,7 @@ import { crc32 } from "node:zlib";
  * The newest version of the log format. All versions have the same layout; the number only keeps an
  * earlier release from opening a log whose records it may not understand.
  */
-export const formatVersion = 5;
+export const formatVersion = 6;
 export const firstVersion = 1;
 
 const magic = Buffer.from("lattice\n");

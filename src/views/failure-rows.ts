@@ -73,14 +73,19 @@ export function pendingSendRow(send: SendView, timeText: TimeText): Row {
 }
 
 export function timerRow(timer: TimerView, timeText: TimeText): Row {
-  const { id, operation, at, everyMs, whileConnected, input = hidden } = timer;
+  const { id, operation, at, whileConnected, input = hidden } = timer;
   return {
     timer: printable(id),
     handler: operation,
     due: whileConnected ? "after its client disconnects" : timeText(at),
-    every: everyMs === undefined ? "" : periodText(everyMs),
+    every: repetitionText(timer),
     input: printable(input),
   };
+}
+
+function repetitionText({ everyMs, cron, timeZone }: TimerView): string {
+  if (cron !== undefined) return printable(`${cron} (${timeZone})`);
+  return everyMs === undefined ? "" : periodText(everyMs);
 }
 
 export function taskRow(task: PendingTaskView, timeText: TimeText): Row {

@@ -574,8 +574,12 @@ export interface TimerView {
   readonly id: string;
   readonly operation: string;
   readonly at: number;
-  /** The timer's period. Absent if it fires once. */
+  /** The timer's period. Absent if it fires once, or by a calendar. */
   readonly everyMs?: number | undefined;
+  /** The cron expression of a calendar timer. */
+  readonly cron?: string | undefined;
+  /** The time zone of `cron`. */
+  readonly timeZone?: string | undefined;
   /** Whether the timer waits until the client that set it has disconnected. */
   readonly whileConnected: boolean;
   /** The timer's input for display, possibly truncated. Absent if the requester may not see it. */

@@ -85,6 +85,8 @@ export interface FormatStages {
   readonly stage11: FormatStage;
   /** How far the node is in the upgrade from cluster format 11 to 12. */
   readonly stage12: FormatStage;
+  /** How far the node is in the upgrade from cluster format 12 to 13. */
+  readonly stage13: FormatStage;
 }
 
 /**

@@ -268,6 +268,7 @@ const fields: Fields = {
     stage10: fc.constantFrom(...formatStages),
     stage11: fc.constantFrom(...formatStages),
     stage12: fc.constantFrom(...formatStages),
+    stage13: fc.constantFrom(...formatStages),
   }),
   hello: record<Omit<MessageOf<"hello">, "type">>(
     {

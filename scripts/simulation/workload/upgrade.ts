@@ -8,7 +8,7 @@ import type { Scenario } from "../scenario.ts";
 const retryMs = 2_000;
 
 /** The settings with which a cluster begins one step before the newest format. */
-export const beforeUpgrade = { format: 11, oldestFormat: 11 } as const;
+export const beforeUpgrade = { format: 12 } as const;
 
 /** Arms the attempts, if the scenario has an upgrade. They end when the faults do. */
 export function armUpgrade(cluster: SimulatedCluster, scenario: Scenario): void {

@@ -77,6 +77,8 @@ function attachmentsOf(entity: Entity): string[] {
 
 function timerText({ operation, at, every, lease }: EntityTimer): string {
   if (lease !== undefined) return `a timer for ${operation} when the client ${lease[0]} leaves`;
+  if (typeof every === "object")
+    return `a timer for ${operation} at "${every.cron}" in ${every.timeZone}`;
   const when = every === undefined ? `at ${isoTime(at)}` : `every ${every} ms`;
   return `a timer for ${operation} ${when}`;
 }

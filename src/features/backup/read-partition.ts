@@ -6,6 +6,7 @@
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import type { Shape } from "../../definition/kinds.ts";
+import { repetitionOptions } from "../../definition/timers.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
@@ -259,7 +260,7 @@ function timerOf({ id, operation, at, every, input, principal, lease }: EntityTi
     id,
     handler: operation,
     at,
-    ...(every === undefined ? {} : { every }),
+    ...repetitionOptions(every),
     ...(input.length === 0 ? {} : { input: decodeValue(input) }),
     ...(principal === undefined ? {} : { principal }),
     ...(lease === undefined ? {} : { whileConnected: { client: lease[0], graceMs: lease[1] } }),

@@ -46,8 +46,12 @@ export interface StateTimer {
   /** The name of the handler that the timer runs. */
   readonly handler: string;
   readonly at: number;
-  /** The timer's period in milliseconds. Absent if it fires once. */
+  /** The timer's period in milliseconds. Absent unless it was set with `every`. */
   readonly every?: number;
+  /** The timer's cron expression. Absent unless it was set with `cron`. */
+  readonly cron?: string;
+  /** The time zone of `cron`. @default "UTC" */
+  readonly timeZone?: string;
   readonly input?: Value;
   /** The principal on whose behalf the timer was set. */
   readonly principal?: string;

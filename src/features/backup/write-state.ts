@@ -6,8 +6,15 @@ import { encodeValue } from "../../codec/value-bytes.ts";
 import { operationNotFound } from "../../definition/calling/handle.ts";
 import { checkKnownNames } from "../../definition/checks/known-names.ts";
 import { isRecord } from "../../definition/checks/options.ts";
-import { checkTimerId, graceOf, timerPeriodMsMin } from "../../definition/timers.ts";
+import {
+  calendarOf,
+  checkTimerId,
+  graceOf,
+  timerPeriodMsMin,
+  type Repetition,
+} from "../../definition/timers.ts";
 import { adoptOperation, type AdoptInput, type AdoptResult } from "./adopt-operation.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
@@ -18,6 +25,7 @@ import { shownForNumber } from "../../model/shown.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
 import { checkOptionalValue, checkValue, containerBounds } from "../../model/value-check.ts";
 import { setProperty, type Value } from "../../model/value.ts";
+import { nextTimeOf } from "../../state/envelope/calendar.ts";
 import { expiryValue } from "../../state/envelope/expiry.ts";
 import {
   claimsField,
@@ -33,6 +41,7 @@ import { stateShape, type StateShape } from "../../state/drafts/state-shape.ts";
 import {
   checkTimerRoom,
   leasesMax,
+  readTimer,
   timerInputBytesMax,
   timerValue,
   type TimerSetting,
@@ -81,6 +90,7 @@ export interface WriteOptions {
 /** The parts of a node that `writeState` needs. */
 export interface Writing extends Loading {
   readonly registry: Registry;
+  readonly format: Pick<Runtime["format"], "current" | "require">;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly now: () => number;
 }
@@ -105,12 +115,23 @@ const entryNames = [
 const claimAdvice = "run a handler that calls ctx.claim, for example with latticework each";
 const claimsKept = `the key keeps its unique values, because the written state has no claims; if they differ, ${claimAdvice}; claiming null frees them`;
 const claimsNotCopied = `the copy holds none of the original's unique values; to give it some, ${claimAdvice}`;
-const timerNames = ["id", "handler", "at", "every", "input", "principal", "whileConnected"];
+const timerNames = [
+  "id",
+  "handler",
+  "at",
+  "every",
+  "cron",
+  "timeZone",
+  "input",
+  "principal",
+  "whileConnected",
+];
 
 /**
  * Imports one key.
  * @throws LatticeError `invalid_argument`, `not_found` or `too_large` if it cannot be written;
- *   `incompatible` for a damaged image; other errors are worth a retry
+ *   `incompatible` for a damaged image; `failed_precondition` for a calendar timer until the
+ *   cluster's upgrade is finished; other errors are worth a retry
  */
 export async function writeState(
   writing: Writing,
@@ -127,6 +148,7 @@ export async function writeState(
   // An expired key would come back to life if it were written without its expiry.
   if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
     return "same";
+  requireFormat(writing, key.state, isDryRun);
   const before = replaceBefore * hybridTicksPerMs;
   const how = { before, isOneOfMany, isDryRun, isUnedited, warn };
   const adoption = await adopt(writing, name, key, how);
@@ -202,6 +224,15 @@ async function checkedKey(
   const versioned = withVersion(state, entry);
   const misfits = await checkSchemas(definition, entry, { fields: state.fields, tables }, platform);
   return { state: versioned, tables, warnings: [...warningsFor(definition, entry), ...misfits] };
+}
+
+/** Refuses calendar timers while nodes that do not know them may be members. */
+function requireFormat({ format }: Writing, { fields }: WholeState, isDryRun: boolean): void {
+  // A dry run must not bind a new cluster to the format.
+  if (isDryRun && format.current >= 13) return;
+  const timers = Object.entries((fields[timersField] ?? {}) as Readonly<Record<string, Value>>);
+  if (timers.some(([id, value]) => typeof readTimer(id, value)?.every === "object"))
+    format.require(13, "a calendar timer");
 }
 
 function withClaims(state: WholeState, entry: LazyEntry): WholeState {
@@ -299,14 +330,14 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
   let leaseCount = 0;
   for (const timer of timers) {
     checkKnownNames("a timer", "property", Object.keys(timer), timerNames);
-    const { id, handler, at, every, input } = timer;
+    const { id, handler, at, input } = timer;
     const principal = typeof timer.principal === "string" ? wellFormed(timer.principal) : undefined;
     checkTimerId(id);
     const { name, handlers, operations } = definition;
     if (operations.get(handler)?.isQuery !== false)
       throw operationNotFound(name, handler, { handlers, queries: [] });
     demand(`at of the timer ${id}`, at, 0);
-    if (every !== undefined) demand(`every of the timer ${id}`, every, timerPeriodMsMin);
+    const every = repetitionOf(timer);
     const value = checkOptionalValue(input, `input of the timer ${id}`);
     const bytes = value === undefined ? noBytes : encodeValue(value).slice();
     const lease = leaseOf(timer, bytes);
@@ -331,12 +362,26 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
   return all;
 }
 
+/** Validates how an imported timer repeats. */
+function repetitionOf(timer: StateTimer): Repetition | undefined {
+  const { id, every } = timer;
+  const calendar = calendarOf(timer);
+  if (calendar === undefined) {
+    if (every !== undefined) demand(`every of the timer ${id}`, every, timerPeriodMsMin);
+    return every;
+  }
+  if (every !== undefined) throw refusal(`the timer ${id}`, "it takes every or cron, not both");
+  // This throws if the calendar has no times.
+  nextTimeOf(calendar, 0);
+  return calendar;
+}
+
 /**
  * Validates an imported timer's `whileConnected` setting, and returns it as the lease that ties the
  * timer to a client's connection. Such a timer cannot repeat, and its input is limited in size.
  */
 function leaseOf(
-  { id, every, whileConnected }: StateTimer,
+  { id, every, cron, whileConnected }: StateTimer,
   input: Uint8Array,
 ): TimerSetting["lease"] {
   if (whileConnected === undefined) return undefined;
@@ -345,8 +390,8 @@ function leaseOf(
   if (!isRecord(given) || typeof given["client"] !== "string") {
     throw refusal(what, "its whileConnected must be an object with the id of a client");
   }
-  if (every !== undefined)
-    throw refusal(what, "with whileConnected it fires once: leave out every");
+  if (every !== undefined || cron !== undefined)
+    throw refusal(what, "with whileConnected it fires once: leave out every and cron");
   if (input.length > timerInputBytesMax) {
     throw new DataError("too_large", what, `its input is above ${timerInputBytesMax} bytes`);
   }

@@ -4,6 +4,7 @@ import {
   checkTimerId,
   dueOf,
   graceOf,
+  repetitionOptions,
   type PresenceOptions,
   type ScheduleOptions,
   type TimerView,
@@ -17,6 +18,8 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import { drawId } from "../../runtime/context/drawing.ts";
 import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { nextTimeOf } from "../../state/envelope/calendar.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
 import { timerInputBytesMax, type TimerSetting } from "../../state/envelope/timers.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
@@ -29,7 +32,9 @@ import {
   type ValueCodec,
 } from "../../runtime/turns/turn-services.ts";
 
-export function timerMembers(services: TurnServices): Record<string, ContextMember> {
+type Scheduling = TurnServices & Pick<Runtime, "format">;
+
+export function timerMembers(services: Scheduling): Record<string, ContextMember> {
   return {
     schedule:
       (turn) =>
@@ -62,17 +67,20 @@ interface ScheduleRequest {
 
 /**
  * Sets a timer as part of the turn, and returns its id.
- * @throws LatticeError `not_found`, `invalid_argument`, `too_large` or `overloaded`
+ * @throws LatticeError `not_found`, `invalid_argument`, `too_large` or `overloaded`;
+ *   `failed_precondition` for a calendar timer until the cluster's upgrade is finished
  */
-function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest): string {
+function schedule(turn: Turn, services: Scheduling, request: ScheduleRequest): string {
   const { handler, when } = request;
   checkHandler(turn, handler);
   const { store, platform, values } = services;
   const isTaken = (id: string): boolean => turn.draft!.timers.has(id);
-  const due = dueOf(when, hybridTimeToMs(store.hybridTime(platform.clock.now())));
+  const due = dueOf(when, hybridTimeToMs(store.hybridTime(platform.clock.now())), nextTimeOf);
   const { id = drawId(turn, services, `timer ${handler}`, isTaken) } = when;
   checkTimerId(id);
-  return set(turn, { id, operation: handler, input: inputOf(request.input, values), ...due });
+  const input = inputOf(request.input, values);
+  if (typeof due.every === "object") services.format.require(13, "a calendar timer");
+  return set(turn, { id, operation: handler, input, ...due });
 }
 
 /**
@@ -137,8 +145,7 @@ function timersOf(turn: Turn, values: ValueCodec): readonly TimerView[] {
 
 function viewOf({ id, operation, at, every, input }: TimerSetting, values: ValueCodec): TimerView {
   const value = input.length === 0 ? undefined : values.decode(input);
-  const view = { id, handler: operation, at, input: value };
-  return every === undefined ? view : { ...view, every };
+  return { id, handler: operation, at, input: value, ...repetitionOptions(every) };
 }
 
 function checkHandler(turn: Turn, handler: unknown): asserts handler is string {

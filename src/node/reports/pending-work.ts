@@ -47,7 +47,7 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
       id,
       operation,
       at,
-      everyMs: every,
+      ...(typeof every === "object" ? every : { everyMs: every }),
       whileConnected: lease !== undefined,
       input: withInput ? inputText(input) : undefined,
     })),

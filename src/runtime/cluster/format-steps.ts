@@ -31,6 +31,14 @@ export const formatSteps = [
   { format: 10, protocol: 10, field: "stage10", logVersion: 3, bucketFormat: 1, unlocks: [] },
   { format: 11, protocol: 11, field: "stage11", logVersion: 4, bucketFormat: 2, unlocks: [] },
   { format: 12, protocol: 12, field: "stage12", logVersion: 5, bucketFormat: 3, unlocks: [] },
+  {
+    format: 13,
+    protocol: 15,
+    field: "stage13",
+    logVersion: 6,
+    bucketFormat: 4,
+    unlocks: ["calendar timers"],
+  },
 ] as const satisfies readonly Step[];
 
 export const newestStep = formatSteps.at(-1)!;

@@ -2,11 +2,13 @@
  * Timers: handlers that an entity will run later. They are ordinary state, a map of values by timer
  * id in an internal field, so replication, merging, deletes and images need no special code.
  */
+import type { Calendar, Repetition } from "../../definition/timers.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import { winner } from "../crdt/cell-entry.ts";
 import { asCell, asDict, type StateNode } from "../crdt/dict-node.ts";
+import { nextTimeOf } from "./calendar.ts";
 
 export const timersMax = 256;
 /** The separate limit, per entity, on timers that wait for a client to disconnect. */
@@ -21,8 +23,8 @@ export interface TimerSetting {
   readonly operation: string;
   /** When the timer is due, in milliseconds since the epoch. */
   readonly at: number;
-  /** The timer's period in milliseconds, or `undefined` if it fires once. */
-  readonly every: number | undefined;
+  /** How the timer repeats, or `undefined` if it fires once. A calendar needs cluster format 13. */
+  readonly every: Repetition | undefined;
   /** The handler's encoded input. Empty if there is none. */
   readonly input: Uint8Array;
   /** The principal on whose behalf the timer was set, if any. */
@@ -80,8 +82,9 @@ export function isSameTimer(a: EntityTimer, b: EntityTimer): boolean {
   return a.id === b.id && a.writer === b.writer && a.sequence === b.sequence;
 }
 
-/** When a periodic timer is next due after `now`: missed periods are skipped. */
-export function nextDueAt(at: number, every: number, now: number): number {
+/** When a repeating timer is next due after `now`: missed times are skipped. */
+export function nextDueAt(at: number, every: Repetition, now: number): number {
+  if (typeof every !== "number") return nextTimeOf(every, Math.max(at, now));
   return at + every * (Math.max(0, Math.floor((now - at) / every)) + 1);
 }
 
@@ -106,7 +109,7 @@ export function readTimer(id: string, value: Value): TimerSetting | undefined {
   const isTimer =
     typeof operation === "string" &&
     typeof at === "number" &&
-    (every === undefined || (typeof every === "number" && every > 0)) &&
+    (every === undefined || isRepetition(every)) &&
     input instanceof Uint8Array;
   if (!isTimer) return undefined;
   const plain = { id, operation, at, every, input };
@@ -126,6 +129,12 @@ export function checkTimerRoom(count: number, inputBytes: number): void {
     "overloaded",
     `${full} are already set on this entity: cancel some, or spread them over more keys`,
   );
+}
+
+function isRepetition(value: Value): value is Repetition {
+  if (typeof value === "number") return value > 0;
+  const { cron, timeZone } = (value ?? {}) as Partial<Calendar>;
+  return typeof cron === "string" && typeof timeZone === "string";
 }
 
 function timerOf(id: string, node: StateNode | undefined): EntityTimer | undefined {

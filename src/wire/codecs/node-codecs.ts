@@ -9,7 +9,18 @@ import {
   writeFailure,
   writeReply,
 } from "./call-codec.ts";
-import { bool, list, name, oneOf, optional, struct, varint, view, type FieldsOf } from "./field.ts";
+import {
+  bool,
+  list,
+  name,
+  oneOf,
+  optional,
+  since,
+  struct,
+  varint,
+  view,
+  type FieldsOf,
+} from "./field.ts";
 import { fragmenting } from "./fragments.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
@@ -38,6 +49,7 @@ export const nodeCodecs = tableOf({
     stage10: oneOf(formatStages),
     stage11: oneOf(formatStages),
     stage12: oneOf(formatStages),
+    stage13: since(15, oneOf(formatStages), "upgrading"),
   },
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },

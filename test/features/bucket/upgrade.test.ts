@@ -5,7 +5,7 @@ import { newestFormat } from "../../../src/model/version.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { money, openBank, prod, type Bank } from "./bank.ts";
 
-type Settings = { oldestFormat?: 11; format?: 11 };
+type Settings = { oldestFormat?: 11; format?: 11 | 12 };
 
 /** The formats of a node's cluster and of its bucket. */
 function formatsOf(bank: Bank, id: string, prefix?: string): unknown[] {
@@ -21,7 +21,7 @@ async function funded(options?: Parameters<typeof openBank>[0]): Promise<Bank> {
 }
 
 test("an unfinished upgrade outlasts all nodes, and so does a finish in an idle cluster", async () => {
-  const buggify: Settings = { oldestFormat: 11, format: 11 };
+  const buggify: Settings = { format: 12 };
   const bank = await funded({ buggify });
   // Later nodes learn the format from the bucket alone.
   delete buggify.format;
@@ -29,14 +29,14 @@ test("an unfinished upgrade outlasts all nodes, and so does a finish in an idle 
   await bank.start(["b", "c"]);
   await bank.start(["copy"], { bucket: "s3://simulated/copy", from: prod });
   await bank.time.sleep(60_000);
-  for (const id of ["b", "c"]) assert.deepEqual(formatsOf(bank, id), [11, 2]);
-  assert.deepEqual(formatsOf(bank, "copy", "copy"), [11, 2]);
+  for (const id of ["b", "c"]) assert.deepEqual(formatsOf(bank, id), [12, 3]);
+  assert.deepEqual(formatsOf(bank, "copy", "copy"), [12, 3]);
 
   await bank.time.settled(finishUpgrade(bank.node("c").parts));
   await bank.time.sleep(25_000);
   bank.kill(["b", "c"]);
   await bank.start(["d"]);
-  assert.deepEqual(formatsOf(bank, "d"), [newestFormat, 3]);
+  assert.deepEqual(formatsOf(bank, "d"), [newestFormat, 4]);
   assert.equal(await bank.total("d"), money);
   bank.assertNoDefects();
 });

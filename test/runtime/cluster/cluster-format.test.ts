@@ -1,6 +1,5 @@
 /**
- * Which nodes link at which stage, and what older ones are told. No step lies beyond the oldest
- * format, so the tests of the stages lower that, and take the step to 12.
+ * Which nodes link at which stage, and what older ones are told.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,12 +27,11 @@ const settings = { partitionCount: 64, replicas: 3, placementVersion };
 const old = { id: "old", boot: 1, address: "ws://old:7400", zone: "", weight: 1, settings };
 let greetingCount = 0;
 const finished = stagesOf(stagesBy(() => "finished"));
-const withStep = { buggify: { oldestFormat: 11 } } as const;
-/** The greeting of a node that does not know the step to 12. */
+/** The greeting of a node that does not know the step to 13. */
 const unaware = {
   node: old,
-  protocol: 11,
-  features: ["stage=native", "stage10=native", "stage11=native"],
+  protocol: 14,
+  features: ["stage=finished", "stage10=finished", "stage11=finished", "stage12=finished"],
 };
 
 /** Says hello to `a` as the last release does, and waits for the answer. */
@@ -43,7 +41,7 @@ async function greet(cluster: VirtualCluster, changes: Partial<HelloMessage> = {
     type: "hello",
     protocolMin: 13,
     protocolMax: 14,
-    features: featuresOf(finished),
+    features: unaware.features,
     channel: "control",
     cluster: "default",
     node: old,
@@ -64,29 +62,28 @@ test("the last step leads to the newest format and log, and to a protocol that i
 });
 
 test("two nodes agree on their stage, and only a fresh one ever lowers its format", () => {
-  const at = (stage12: FormatStage) =>
-    ({ stage: "native", stage10: "native", stage11: "native", stage12 }) as const;
+  const at = (stage13: FormatStage) => ({ ...finished, stage13 });
   for (const a of formatStages.map(at)) {
     for (const b of formatStages.map(at)) {
       const common = commonStages(a, b);
       assert.deepEqual(common, commonStages(b, a));
-      if (formatAt(common ?? a) < formatAt(a)) assert.equal(a.stage12, "fresh");
-      if (formatAt(a) < formatAt(common ?? a)) assert.equal(b.stage12, "finished");
+      if (formatAt(common ?? a) < formatAt(a)) assert.equal(a.stage13, "fresh");
+      if (formatAt(a) < formatAt(common ?? a)) assert.equal(b.stage13, "finished");
     }
   }
 });
 
 for (const [stage, answer, format] of [
-  ["fresh", "welcome", 11],
-  ["upgrading", "welcome", 11],
-  ["promised", "not_ready", 11],
-  ["native", "not_ready", 12],
-  ["finished", "protocol_mismatch", 12],
+  ["fresh", "welcome", 12],
+  ["upgrading", "welcome", 12],
+  ["promised", "not_ready", 12],
+  ["native", "not_ready", 13],
+  ["finished", "protocol_mismatch", 13],
 ] as const) {
   test(`a node that is ${stage} answers one that does not know the step with ${answer}`, async () => {
     const cluster = new VirtualCluster();
-    const { node } = await cluster.start("a", withStep);
-    node.parts.format.advance({ stage12: stage });
+    const { node } = await cluster.start("a");
+    node.parts.format.advance({ stage13: stage });
     assert.equal(node.parts.format.admit(unaware)?.code ?? "welcome", answer);
     assert.equal(node.status().format, format);
     const isLogged = cluster.lines("warn").some(({ fields }) => fields["peer"] === "old");
@@ -106,16 +103,17 @@ test("a node of protocol 8 to 13 is told the way out, and never by a mismatch, w
   await cluster.end();
 });
 
-test("at whatever stage a node of the last release is, its welcome finishes the upgrade, which is logged once", async () => {
+test("at whatever stage a node of the last release is, its welcome finishes the upgrade to 12, which is logged once", async () => {
+  const reached = { ...finished, stage13: "upgrading" };
   for (const { stages, format } of releasedStages) {
     const cluster = new VirtualCluster();
     const { node } = await cluster.start("a");
     for (const channel of ["control", "data"] as const) {
       const [welcome] = (await greet(cluster, { channel, features: featuresOf(stages) })).received;
       assert.ok(welcome?.type === "welcome");
-      assert.deepEqual(commonStages(stages, stagesIn(welcome.features)), finished);
+      assert.deepEqual(commonStages(stages, stagesIn(welcome.features)), reached);
     }
-    assert.deepEqual([node.parts.format.stages, node.status().format], [finished, 12]);
+    assert.deepEqual([node.parts.format.stages, node.status().format], [reached, 12]);
     const told = JSON.stringify(cluster.lines("warn")).match(/finished the upgrade[^:]*/g);
     const text = `finished the upgrade to cluster format 12, because the node old had format ${format}`;
     assert.deepEqual(told, format < 12 ? [text] : null);
@@ -123,16 +121,15 @@ test("at whatever stage a node of the last release is, its welcome finishes the 
   }
 });
 
-test("a linked node that does not know the step holds the upgrade up, and is cut off by a promise", async (t) => {
+test("a linked node that does not know the step holds the upgrade up, and is cut off by a promise", async () => {
   const cluster = new VirtualCluster();
-  const { parts } = (await cluster.start("a", withStep)).node;
-  t.mock.method(parts.format, "speaks", (_: string, protocol: number) => protocol <= 11);
-  await greet(cluster, { features: unaware.features });
-  const data = await greet(cluster, { channel: "data", features: unaware.features });
+  const { parts } = (await cluster.start("a")).node;
+  await greet(cluster);
+  const data = await greet(cluster, { channel: "data" });
   await cluster.until("it is a member", () => parts.cluster.members.has("old"));
   await assert.rejects(cluster.settled(finishUpgrade(parts)), /old runs an older version/);
   // As if it had joined just after the members were checked.
-  parts.format.advance({ stage12: "promised" });
+  parts.format.advance({ stage13: "promised" });
   await cluster.until("it is cut off", () => data.closed !== undefined);
   assert.ok(data.received.some(({ type }) => type === "functions"));
   await cluster.end();
@@ -141,11 +138,11 @@ test("a linked node that does not know the step holds the upgrade up, and is cut
 /** `a` and `b` are upgrading; then `c` founds a cluster at an address that they dial now and then. */
 async function withFounder(): Promise<VirtualCluster> {
   const cluster = new VirtualCluster();
-  await cluster.form(["a", "b", "c"], { buggify: { oldestFormat: 11, format: 11 } });
+  await cluster.form(["a", "b", "c"], { buggify: { format: 12 } });
   cluster.crash("c");
   await cluster.sleep(20_000);
-  await cluster.start("c", { ...withStep, join: [] });
-  assert.equal(cluster.node("c").status().format, 12);
+  await cluster.start("c", { join: [] });
+  assert.equal(cluster.node("c").status().format, 13);
   return cluster;
 }
 
@@ -153,39 +150,40 @@ test("an empty founder takes the format of the cluster that finds it, even after
   const cluster = await withFounder();
   assert.equal((await cluster.settled(finishUpgrade(cluster.node("c").parts))).changed, false);
   await cluster.until("they have merged", () => cluster.isWhole, 120_000);
-  for (const { node } of cluster.nodes.values()) assert.equal(node.status().format, 11);
+  for (const { node } of cluster.nodes.values()) assert.equal(node.status().format, 12);
   await cluster.end();
 });
 
 test("a founder that has used the new format does not finish another cluster's upgrade", async () => {
   const cluster = await withFounder();
-  cluster.node("c").parts.format.require(12, "a marvel");
+  cluster.node("c").parts.format.require(13, "a marvel");
   await cluster.sleep(90_000);
-  const stages = [...cluster.nodes.values()].map(({ node }) => node.parts.format.stages.stage12);
+  const stages = [...cluster.nodes.values()].map(({ node }) => node.parts.format.stages.stage13);
   assert.deepEqual(stages, ["upgrading", "upgrading", "native"]);
   for (const host of ["a", "c"]) {
-    assert.match(JSON.stringify(cluster.lines("warn", host)), /created in format 12 cannot merge/);
+    assert.match(JSON.stringify(cluster.lines("warn", host)), /created in format 13 cannot merge/);
   }
   await cluster.end();
 });
 
 test("the first use of the new format fixes it on all nodes of a new cluster", async () => {
   const cluster = new VirtualCluster();
-  await cluster.form(["a", "b"], withStep);
-  cluster.node("b").parts.format.require(12, "a marvel");
+  await cluster.form(["a", "b"]);
+  cluster.node("b").parts.format.require(13, "a marvel");
   await cluster.sleep(100);
   assert.equal(cluster.node("a").parts.format.admit(unaware)?.code, "not_ready");
-  assert.equal((await cluster.start("c", withStep)).node.parts.format.stages.stage12, "native");
+  assert.equal((await cluster.start("c")).node.parts.format.stages.stage13, "native");
   await cluster.end();
 });
 
 test("status says how far an upgrade is, and what finishes it", async () => {
   const cluster = new VirtualCluster();
-  const { node } = await cluster.start("a", withStep);
+  const { node } = await cluster.start("a");
   const health = new Map([["a", { status: node.status() }]]) as never;
-  const findingAt = (stage12: FormatStage) => upgradeFindingOf({ ...finished, stage12 }, health);
-  assert.match(findingAt("upgrading").what, /format 11, so you can still go back/);
-  assert.match(findingAt("promised").what, /format 12 was interrupted/);
+  const findingAt = (stage13: FormatStage) => upgradeFindingOf({ ...finished, stage13 }, health);
+  assert.match(findingAt("upgrading").what, /format 12, so you can still go back/);
+  assert.match(findingAt("promised").what, /format 13 was interrupted/);
+  assert.match(findingAt("upgrading").advice!, /to unlock calendar timers/);
   for (const stage of ["upgrading", "promised", "finished"] as const)
     assert.equal(
       findingAt(stage).command?.join(" "),

@@ -1,6 +1,6 @@
 /**
  * `upgrade finish` in clusters whose nodes crash, split, restart and join meanwhile. No step lies
- * beyond the oldest format, so these tests lower that, and take the step to 12.
+ * beyond the oldest format, so these tests lower that, and take the step to 13.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,11 +24,8 @@ const tally = defineFunction({
 const functions = { tally };
 const ids = ["a", "b", "c"];
 
-/** Three nodes with disks, which have yet to take the step to 12. */
-async function upgraded(
-  seed = 1,
-  buggify: Buggify = { oldestFormat: 11, format: 11 },
-): Promise<SimulatedCluster> {
+/** Three nodes with disks, which have yet to take the step to 13. */
+async function upgraded(seed = 1, buggify: Buggify = { format: 12 }): Promise<SimulatedCluster> {
   const options = { functions, seed, partitionCount: 8, hasDisks: true, buggify };
   const cluster = await SimulatedCluster.create(options);
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
@@ -41,7 +38,7 @@ function partsOf(cluster: SimulatedCluster, id: string): NodeParts {
 }
 
 function stagesOf(cluster: SimulatedCluster): string[] {
-  return cluster.running().map(({ parts }) => parts.format.stages.stage12);
+  return cluster.running().map(({ parts }) => parts.format.stages.stage13);
 }
 
 async function atRest(cluster: SimulatedCluster): Promise<void> {
@@ -60,17 +57,17 @@ function finish(cluster: SimulatedCluster, id = "a") {
 test("what needs the newest format is refused until the upgrade is finished", async () => {
   const cluster = await upgraded();
   const { format } = partsOf(cluster, "c");
-  assert.equal(format.current, 11);
-  assert.throws(() => format.require(12, "a marvel"), {
+  assert.equal(format.current, 12);
+  assert.throws(() => format.require(13, "a marvel"), {
     code: "failed_precondition",
-    message: /^a marvel needs cluster format 12.*`latticework upgrade finish`$/,
+    message: /^a marvel needs cluster format 13.*`latticework upgrade finish`$/,
   });
-  assert.deepEqual(await finish(cluster), { format: 12, changed: true, unconfirmed: [] });
+  assert.deepEqual(await finish(cluster), { format: 13, changed: true, unconfirmed: [] });
   for (const node of cluster.running()) {
-    node.parts.format.require(12, "a marvel");
-    assert.equal(node.status().format, 12);
+    node.parts.format.require(13, "a marvel");
+    assert.equal(node.status().format, 13);
   }
-  assert.deepEqual(await finish(cluster, "b"), { format: 12, changed: false, unconfirmed: [] });
+  assert.deepEqual(await finish(cluster, "b"), { format: 13, changed: false, unconfirmed: [] });
 });
 
 test("a cluster below the oldest format is finished by the nodes that open its disks, whenever the power fails", async () => {
@@ -94,7 +91,8 @@ test("a cluster below the oldest format is finished by the nodes that open its d
     buggify.oldestFormat = 8;
     cluster.start("a", { join: [] });
     await cluster.time.sleep(1_000);
-    seen.add([...new Set(Object.values(partsOf(cluster, "a").format.stages))].join());
+    const { stage, stage10, stage11, stage12 } = partsOf(cluster, "a").format.stages;
+    seen.add([...new Set([stage, stage10, stage11, stage12])].join());
     cluster.start("b", { join: ["a"] });
     delete buggify.oldestFormat;
     cluster.start("c", { join: ["a"] });
@@ -104,7 +102,6 @@ test("a cluster below the oldest format is finished by the nodes that open its d
       [12, 12, 12],
     );
     assert.equal(await cluster.time.settled(count().count()), 1);
-    assert.equal((await finish(cluster)).changed, false);
   }
   assert.deepEqual([...seen].sort(), ["finished", "upgrading"]);
 });
@@ -176,7 +173,7 @@ test("nobody switches while one promise is not on its disk; the command can be r
   await assert.rejects(finish(cluster), { code: "unavailable", message: /interrupted.*again$/ });
   assert.deepEqual(stagesOf(cluster), ["promised", "promised", "promised"]);
   partsOf(cluster, "a").format.require(11, "an older feature");
-  assert.throws(() => partsOf(cluster, "a").format.require(12, "a marvel"));
+  assert.throws(() => partsOf(cluster, "a").format.require(13, "a marvel"));
   await cluster.time.sleep(10_000);
   assert.equal((await finish(cluster, "c")).changed, true);
 });
@@ -185,7 +182,7 @@ test("a cluster that begins in the old format finishes without disks too", async
   const cluster = await SimulatedCluster.create({
     functions,
     seed: 1,
-    buggify: { oldestFormat: 11, format: 11 },
+    buggify: { format: 12 },
   });
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
   await atRest(cluster);
@@ -217,7 +214,7 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
   faults[seed % faults.length]!(cluster, ids[randomBelow(time.random, ids.length)]!);
   await time.settled(Promise.race([finishing, time.sleep(30_000)]));
   const hasSwitched = cluster.allLives.some(
-    ({ node }) => node?.parts.format.stages.stage12 === "finished",
+    ({ node }) => node?.parts.format.stages.stage13 === "finished",
   );
   for (const id of ids) cluster.powerOff(id);
   cluster.network.split(...[...cluster.lives.keys()].map((id) => [id]));

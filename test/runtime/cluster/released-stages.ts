@@ -27,6 +27,6 @@ const rows = [
 
 /** The upgrade stages at which the last release can leave a cluster, and its format at each. */
 export const releasedStages = rows.map(([stage, stage10, stage11, stage12, format]) => ({
-  stages: { stage, stage10, stage11, stage12 },
+  stages: { stage, stage10, stage11, stage12, stage13: "upgrading" as const },
   format,
 }));
