@@ -15,7 +15,7 @@ import type { Live, Shape, View } from "./kinds.ts";
 import type { Omittable } from "./omittable.ts";
 import type { Sender } from "./calling/sender.ts";
 import type { TaskView } from "./task-view.ts";
-import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
+import type { CalendarOptions, PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 import type { Claiming, ContextHolders } from "./unique.ts";
 import type { refusalCodes } from "../model/error.ts";
 
@@ -210,7 +210,12 @@ export interface HandlerContext<S>
    * });
    * ```
    */
-  readonly schedule: (handler: string, when: ScheduleOptions, input?: Value) => string;
+  schedule(
+    this: void,
+    handler: string,
+    when: ScheduleOptions | CalendarOptions,
+    input?: Value,
+  ): string;
   /**
    * Runs a handler of this entity once, when the client that made this call has disconnected. It
    * sets a timer that waits while the client is connected to any node. The same handler and input

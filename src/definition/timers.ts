@@ -9,14 +9,13 @@ import { checkKnownNames } from "./checks/known-names.ts";
 import { tooManyArguments } from "./calling/one-input.ts";
 import { isRecord } from "./checks/options.ts";
 
-/** When a timer is due: exactly one of `inMs`, `at`, `every` and `cron`, by the cluster's clock. */
+/** When a timer is due: exactly one of `inMs`, `at` and `every`, by the cluster's clock. */
 export type ScheduleOptions = (
   | {
       /** The delay from now in milliseconds, 0 … ten years. */
       readonly inMs: number;
       readonly at?: undefined;
       readonly every?: undefined;
-      readonly cron?: undefined;
     }
   | {
       /**
@@ -26,30 +25,12 @@ export type ScheduleOptions = (
       readonly at: number | Date;
       readonly inMs?: undefined;
       readonly every?: undefined;
-      readonly cron?: undefined;
     }
   | {
       /** The period in milliseconds, 1,000 … ten years; the timer is first due after one period. */
       readonly every: number;
       readonly inMs?: undefined;
       readonly at?: undefined;
-      readonly cron?: undefined;
-    }
-  | {
-      /**
-       * The times at which the timer fires, as `minute hour day month weekday`: `"0 9 * * MON-FRI"`
-       * is nine o'clock on weekdays. At most 256 characters. A time that daylight saving skips or
-       * repeats fires once.
-       */
-      readonly cron: string;
-      /**
-       * The IANA name of the time zone of `cron`, such as `"Europe/Berlin"`.
-       * @default "UTC"
-       */
-      readonly timeZone?: string | undefined;
-      readonly inMs?: undefined;
-      readonly at?: undefined;
-      readonly every?: undefined;
     }
 ) & {
   /**
@@ -58,6 +39,24 @@ export type ScheduleOptions = (
    */
   readonly id?: string | undefined;
 };
+
+/** When a timer that repeats by the calendar is due. */
+export interface CalendarOptions extends Pick<ScheduleOptions, "id"> {
+  /**
+   * The times at which the timer fires, as `minute hour day month weekday`: `"0 9 * * MON-FRI"` is
+   * nine o'clock on weekdays. At most 256 characters. A time that daylight saving skips or repeats
+   * fires once.
+   */
+  readonly cron: string;
+  /**
+   * The IANA name of the time zone of `cron`, such as `"Europe/Berlin"`.
+   * @default "UTC"
+   */
+  readonly timeZone?: string | undefined;
+  readonly inMs?: undefined;
+  readonly at?: undefined;
+  readonly every?: undefined;
+}
 
 /** The options of `ctx.whileConnected`. */
 export interface PresenceOptions {
@@ -123,7 +122,7 @@ export interface Due {
  * @throws LatticeError `invalid_argument`
  */
 export function dueOf(
-  when: ScheduleOptions,
+  when: ScheduleOptions | CalendarOptions,
   now: number,
   nextTimeOf: (calendar: Calendar, after: number) => number,
 ): Due {
@@ -134,7 +133,7 @@ export function dueOf(
   }
   checkKnownNames("ctx.schedule", "option", Object.keys(when), optionNames);
   const { inMs, at, every } = when;
-  const calendar = calendarOf(when);
+  const calendar = calendarOf(when as Partial<CalendarOptions>);
   const given = [inMs, at, every, calendar].filter((option) => option !== undefined);
   if (given.length !== 1) {
     throw invalid(`it takes exactly one of inMs, at, every and cron, not ${given.length}`);

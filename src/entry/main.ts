@@ -221,7 +221,12 @@ export type {
   TaskErrorCause,
   TaskView,
 } from "../definition/task-view.ts";
-export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
+export type {
+  CalendarOptions,
+  PresenceOptions,
+  ScheduleOptions,
+  TimerView,
+} from "../definition/timers.ts";
 export type {
   ReceivedWebhookRequest,
   WebhookCalls,

@@ -16,6 +16,7 @@ import {
   type Matches,
   type Queries,
   type QueryContext,
+  type ScheduleOptions,
   type Task,
   type TaskStarter,
   type Value,
@@ -107,3 +108,19 @@ export const fail: Fail = (code, _message, data) => {
 };
 fail satisfies (code: "not_found", message: string, data?: Value) => never;
 export const failWith = ({ issues }: ZodError) => fail("invalid_argument", "wrong", { issues });
+
+export const cancel = (ctx: HandlerContext<typeof state>): boolean => ctx.cancelTask("a");
+declare const withoutCancel: Omit<HandlerContext<typeof state>, "cancelTask">;
+cancel(withoutCancel);
+
+declare const orderContext: OrderContext;
+orderContext satisfies { cancelTask: (id: string) => boolean };
+
+/** A stand-in for `schedule` need not know calendars. */
+declare const schedule: (handler: string, when: ScheduleOptions) => string;
+orderContext.schedule("pay", { cron: "0 9 * * *", timeZone: "Europe/Berlin", id: "daily" });
+cancel({ ...withoutCancel, schedule });
+// @ts-expect-error -- a timer repeats in one way only
+orderContext.schedule("pay", { cron: "0 9 * * *", every: 1_000 });
+// @ts-expect-error -- only a calendar has a time zone
+orderContext.schedule("pay", { every: 1_000, timeZone: "UTC" });

@@ -5,6 +5,7 @@ import {
   dueOf,
   graceOf,
   repetitionOptions,
+  type CalendarOptions,
   type PresenceOptions,
   type ScheduleOptions,
   type TimerView,
@@ -38,7 +39,7 @@ export function timerMembers(services: Scheduling): Record<string, ContextMember
   return {
     schedule:
       (turn) =>
-      (handler: unknown, when: ScheduleOptions, input: unknown, ...extra: unknown[]) => {
+      (handler: unknown, when: ScheduleRequest["when"], input: unknown, ...extra: unknown[]) => {
         checkEnd("schedule", input, extra);
         return schedule(writing(turn, "schedule"), services, { handler, when, input });
       },
@@ -61,7 +62,7 @@ export function timerMembers(services: Scheduling): Record<string, ContextMember
 interface ScheduleRequest {
   /** The handler's name as the user passed it, not yet validated. */
   readonly handler: unknown;
-  readonly when: ScheduleOptions;
+  readonly when: ScheduleOptions | CalendarOptions;
   readonly input: unknown;
 }
 
@@ -79,8 +80,17 @@ function schedule(turn: Turn, services: Scheduling, request: ScheduleRequest): s
   const { id = drawId(turn, services, `timer ${handler}`, isTaken) } = when;
   checkTimerId(id);
   const input = inputOf(request.input, values);
-  if (typeof due.every === "object") services.format.require(13, "a calendar timer");
+  if (typeof due.every === "object") requireCalendars(turn, services);
   return set(turn, { id, operation: handler, input, ...due });
+}
+
+/** Refuses a calendar timer while nodes that cannot run it may be members, and tells the caller why. */
+function requireCalendars(turn: Turn, { format }: Scheduling): void {
+  try {
+    format.require(13, "a calendar timer");
+  } catch (error) {
+    throw turn.letPass(error as LatticeError);
+  }
 }
 
 /**

@@ -178,7 +178,7 @@ test("what cannot be scheduled is refused at once, with what would do", () => {
   assert.match(message({ inMs: 1 }, { handler: "rign" }), /did you mean 'ring'/);
   assert.match(message({ inMs: 1 }, { handler: "rung" }), /no handler/);
   const wrong: readonly (readonly [object, RegExp])[] = [
-    [{}, /exactly one of inMs, at and every, not 0/],
+    [{}, /exactly one of inMs, at, every and cron, not 0/],
     [{ inMs: 1, every: 1_000 }, /not 2/],
     [{ inMs: -1 }, /inMs must be/],
     [{ inMs: NaN }, /got NaN/],

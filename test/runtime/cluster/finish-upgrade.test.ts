@@ -221,7 +221,7 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
   for (const id of ids) cluster.start(id, { join: [] });
   await time.sleep(1_000);
   const mayGoBack = ids.filter(
-    (id) => stepDemandedAt(partsOf(cluster, id).format.stages)!.format < 12,
+    (id) => stepDemandedAt(partsOf(cluster, id).format.stages)!.format < 13,
   );
   if (hasSwitched) assert.deepEqual(mayGoBack, [], `seed ${seed}`);
   return hasSwitched ? "switched" : mayGoBack.length < ids.length ? "halfway" : "not begun";

@@ -1,0 +1,171 @@
+/** Calendar timers in whole clusters: they keep their times, and wait for the end of an upgrade. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction, type CalendarOptions } from "../../../src/entry/main.ts";
+import { createTestCluster } from "../../../src/entry/testing.ts";
+import type { StateTimer } from "../../../src/features/backup/state-entry.ts";
+import { timersFeature } from "../../../src/features/timers/feature.ts";
+import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
+import { collect } from "../../support/collect.ts";
+import { openBank, type Bank } from "../bucket/bank.ts";
+
+const minuteMs = 60_000;
+const dayMs = 24 * 60 * minuteMs;
+
+const team = defineFunction.with({ strict: true })({
+  state: { sent: crdt.list<string>() },
+  handlers: {
+    plan: (ctx, when: Record<string, string | number | null>) =>
+      ctx.schedule(ctx.key === "broken" ? "crash" : "report", {
+        id: "t",
+        ...when,
+      } as CalendarOptions),
+    stop: (ctx) => ctx.cancelTimer("t"),
+    cancelTask: (ctx) => ctx.cancelTask("none"),
+    report(ctx) {
+      if (ctx.caller.type === "timer") ctx.state.sent.push(textOf(ctx.caller.at));
+    },
+    crash(): void {
+      throw new Error("no paper");
+    },
+  },
+  queries: {
+    sent: (ctx) => ctx.state.sent.toArray(),
+    timers: (ctx) =>
+      ctx.timers().map(({ at, cron, timeZone }) => `${textOf(at)} ${cron} ${timeZone}`),
+  },
+});
+const functions = { team };
+
+/** Shows a time of 2026, on whose first midnight the virtual clock starts. */
+function textOf(at: number): string {
+  return new Date(at).toISOString().slice(5, 16);
+}
+
+function teamOf(bank: Bank, key = "red") {
+  return bank.node().get<typeof team>("team", key);
+}
+
+for (const [change, from, times] of [
+  ["forward", "2026-03-27T12:00Z", ["03-28T01:30", "03-29T01:00", "03-30T00:30"]],
+  ["back", "2026-10-23T12:00Z", ["10-24T00:30", "10-25T00:30", "10-26T01:30"]],
+] as const) {
+  test(`a calendar timer keeps its times when its primary crashes and the clocks go ${change}`, async () => {
+    await using cluster = await createTestCluster({ functions, seed: 1, partitions: 4 });
+    await cluster.skip(Date.parse(from) - Date.parse("2026-01-01"));
+    const red = cluster.client.get("team", "red");
+    await red.plan({ cron: "30 2 * * *", timeZone: "Europe/Berlin" });
+    await cluster.skip(dayMs);
+    cluster.crash(cluster.primaryOf("team", "red"));
+    await cluster.advance(30_000);
+    await cluster.skip(2 * dayMs);
+    assert.deepEqual(await red.sent(), times);
+    assert.equal(await red.stop(), true);
+    await cluster.skip(2 * dayMs);
+    assert.deepEqual([await red.sent(), await red.timers()], [times, []]);
+  });
+}
+
+test("cancelTask finds nothing in a function without tasks", async () => {
+  await using cluster = await createTestCluster({ functions, nodes: 1, partitions: 4 });
+  assert.equal(await cluster.client.get("team", "red").cancelTask(), false);
+});
+
+test("a calendar that cannot work is refused at once, with what to do", async () => {
+  await using cluster = await createTestCluster({ functions, nodes: 1, partitions: 4 });
+  const red = cluster.client.get("team", "red");
+  const cron = "0 9 * * *";
+  for (const [when, message] of [
+    [{ cron: "0 0 30 2 *" }, /never matches/],
+    [{ cron: "60 * * * *" }, /five fields: minute \(0-59\)/],
+    [{ cron: "* * * * * *" }, /five fields/],
+    [{ cron: "" }, /five fields/],
+    [{ cron: "2030-01-01T09:00:00" }, /five fields/],
+    [{ cron: 9 }, /cron must be a string/],
+    [{ cron: `${"0,".repeat(200)}0 * * * *` }, /at most 256 characters/],
+    [{ cron, timeZone: "Europe/Atlantis" }, /IANA name/],
+    [{ cron, timeZone: "+02:00" }, /IANA name/],
+    [{ cron, timeZone: null }, /timeZone must be a string/],
+    [{ every: 1_000, timeZone: "UTC" }, /add cron, or leave timeZone out/],
+    [{ cron, every: 1_000 }, /exactly one of/],
+    [{ cron, at: 0 }, /exactly one of/],
+    [{ cron, inMs: 0 }, /exactly one of/],
+  ] as const)
+    await assert.rejects(red.plan(when), { code: "invalid_argument", message });
+  assert.deepEqual(await red.timers(), []);
+});
+
+test("after a restore from the bucket, a calendar timer fires once for what it has missed, and then on time", async () => {
+  const bank = await openBank({}, functions);
+  const { time } = bank;
+  await bank.start(["a"]);
+  await time.settled(teamOf(bank).plan({ cron: "*/2 * * * *" }));
+  await time.sleep(3 * minuteMs);
+  await bank.stop(["a"]);
+  await time.sleep(6 * minuteMs);
+  await bank.start(["b"]);
+  await time.sleep(2 * minuteMs);
+  const sent = ["01-01T00:02", "01-01T00:04", "01-01T00:10"];
+  assert.deepEqual(await time.settled(teamOf(bank).sent()), sent);
+  assert.deepEqual(await time.settled(teamOf(bank).timers()), ["01-01T00:12 */2 * * * * UTC"]);
+  bank.assertNoDefects();
+});
+
+test("a calendar timer that keeps failing goes on, and is reported", async () => {
+  const bank = await openBank({}, functions);
+  await bank.start(["a"]);
+  await bank.time.settled(teamOf(bank, "broken").plan({ cron: "* * * * *" }));
+  await bank.time.sleep(2.5 * minuteMs);
+  const { failing } = bank.node().parts.feature(timersFeature)!.driver;
+  assert.deepEqual(
+    failing.all.map(({ handler }) => handler),
+    ["crash"],
+  );
+  assert.deepEqual(bank.node().failedSends({}), []);
+});
+
+test("an export carries a calendar timer, and an import checks it", async () => {
+  const bank = await openBank({}, functions);
+  const { time } = bank;
+  await bank.start(["a"]);
+  await time.settled(teamOf(bank).plan({ cron: "32 5 * * *", timeZone: "Asia/Kolkata" }));
+  const [entry] = await time.settled(collect(bank.node().exportState(["team"])));
+  const write = (change: Partial<StateTimer>) => {
+    const timers = [{ ...entry!.timers![0]!, ...change }];
+    return time.settled(bank.node().writeState({ ...entry!, key: "blue", timers }));
+  };
+  for (const wrong of [
+    { cron: "0 0 30 2 *" },
+    { timeZone: "Mars" },
+    { every: 1_000 },
+    { whileConnected: { client: "c", graceMs: 0 } },
+  ])
+    await assert.rejects(write(wrong), { code: "invalid_argument" });
+  await write({});
+  await time.sleep(3 * minuteMs);
+  const timers = await time.settled(teamOf(bank, "blue").timers());
+  assert.deepEqual(timers, ["01-02T00:02 32 5 * * * Asia/Kolkata"]);
+});
+
+test("calendar timers are neither set nor imported until the upgrade is finished", async () => {
+  const bank = await openBank({ buggify: { format: 12 } }, functions);
+  const { time } = bank;
+  await bank.start(["a", "b", "c"]);
+  const cron = "0 9 * * *";
+  const timers = [{ id: "t", handler: "report", at: Date.parse("2026-01-01T09:00Z"), cron }];
+  const entry = { function: "team", key: "blue", state: {}, timers };
+  const attempts: (() => Promise<unknown>)[] = [
+    () => teamOf(bank).plan({ cron }),
+    () => bank.node().writeState(entry, { isDryRun: true }),
+    () => bank.node().writeState(entry),
+  ];
+  const message = /a calendar timer needs cluster format 13.*`latticework upgrade finish`/;
+  for (const attempt of attempts)
+    await assert.rejects(time.settled(attempt()), { code: "failed_precondition", message });
+  await time.settled(teamOf(bank).plan({ every: dayMs }));
+
+  await time.settled(finishUpgrade(bank.node().parts));
+  for (const attempt of attempts) await time.settled(attempt());
+  for (const key of ["red", "blue"])
+    assert.deepEqual(await time.settled(teamOf(bank, key).timers()), [`01-01T09:00 ${cron} UTC`]);
+});
