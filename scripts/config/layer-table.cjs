@@ -74,7 +74,8 @@ exports.layers = {
   ring: { imports: ["model", "codec"], ...pure },
   "ring/candidates": { imports: [], libraries: ["hashring", "@noble/hashes"], ...pure },
   state: { imports: ["model", "codec", "definition"], libraries: ["yjs"], ...pure },
-  "state/envelope/calendar": { imports: [], libraries: ["croner"], ...pure },
+  /** Croner takes its times as dates. The clock is never read. */
+  "state/envelope/calendar": { imports: [], globals: ["Date"], libraries: ["croner"], ...pure },
   transport: { imports: ["model", "platform", "wire"] },
   "transport/browser": { imports: [], globals: ["WebSocket"] },
   "transport/node": {
@@ -112,6 +113,7 @@ exports.layers = {
       ...["runtime/outbox/record-failures", "runtime/partitions/memory-watch"],
       ...["runtime/diagnostics/log-throttle", "runtime/diagnostics/advice"],
       "runtime/diagnostics/warn-once",
+      "state/envelope/calendar",
       "features/tasks/step-names",
       // Functions search with the client's code, which needs no connection.
       "client/searcher",

@@ -102,23 +102,23 @@ describe("with earlier releases", requires("history"), () => {
     older = await load(releases["0.3.0"]);
   });
 
-  test("the last release and this version restore each other's backups", async (t) => {
-    for (const [name, from, to] of [
-      ["from-last", last, today],
-      ["to-last", today, last],
-    ] as const) {
-      await save(from, await start(t, from), name);
-      await restores(to, await start(t, to), name);
-    }
+  test("this version restores a backup of the last release", async (t) => {
+    await save(last, await start(t, last), "from-last");
+    await restores(today, await start(t, today), "from-last");
   });
 
   test("earlier releases refuse a backup of today's format, whichever command brings it", async (t) => {
     assert.equal(await save(today, await start(t, today), "today"), newestFormat);
-    for (const release of [older, old]) {
+    for (const release of [older, old, last]) {
       const node = await start(t, release);
       await refuses(release, node, ["restore", "today"], /written by a later version/);
       await refuses(today, node, ["restore", "today"], /later cluster format.*upgrade finish/);
-      await refuses(release, node, ["import", "today/state.ndjson"], /unknown version/);
+      await refuses(
+        release,
+        node,
+        ["import", "today/state.ndjson"],
+        /unknown version|does not know/,
+      );
     }
     await restores(today, await start(t, today), "today");
   });

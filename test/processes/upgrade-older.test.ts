@@ -1,7 +1,7 @@
 /** Processes of this version meet the nodes and the data of the releases before the last. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { newestFormat } from "../../src/model/version.ts";
+import { oldestFormat } from "../../src/model/version.ts";
 import { nextOf } from "../support/next-of.ts";
 import { requires } from "../support/requires.ts";
 import {
@@ -41,7 +41,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await site.saved(0);
     await Promise.all([0, 1, 2].map((at) => site.stop(at, "SIGKILL")));
     site.start("new", 3, ["--bucket", `${site.bucket}-copy`, "--from", site.bucket]);
-    assert.equal((await site.whole(3)).format, newestFormat);
+    assert.equal((await site.whole(3)).format, oldestFormat);
     await check();
   });
 
@@ -154,7 +154,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
 
     assert.equal((await site.stop(0)).how, 0);
     for (const at of [0, 1]) site.start("new", at);
-    assert.equal((await site.whole(1)).format, newestFormat);
+    assert.equal((await site.whole(1)).format, oldestFormat);
     await site.deploy("new", 0, "first");
     await checkBank(site);
     await checkKept(site);

@@ -41,9 +41,11 @@ describe("with the last release", requires("history"), () => {
     await searches.check();
     await site.replace("new", 0, 1);
     await searches.check();
+    assert.equal((await site.whole(1)).format, 12);
+    assert.match(await site.succeed("new", 0, "status"), /to unlock calendar timers/);
+    await site.succeed("new", 0, "upgrade", "finish");
     const { format, upgrade } = await site.whole(1);
     assert.deepEqual([format, upgrade], [newestFormat, undefined]);
-    await site.succeed("new", 0, "upgrade", "finish");
     await searches.end();
     const check = await end();
     await check();
