@@ -46,7 +46,7 @@ test("status, functions and usage are what the node itself says", async () => {
   await first.get("cart", "ann").add();
   const { members, cluster, version, format } = await read<NodeStatus>("status");
   assert.deepEqual([members.length, cluster], [2, "default"]);
-  assert.deepEqual([version, format], [ownPackage().version, 12]);
+  assert.deepEqual([version, format], [ownPackage().version, 13]);
   assert.deepEqual(await read("functions"), [
     {
       name: "cart",

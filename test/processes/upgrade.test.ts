@@ -42,7 +42,7 @@ describe("with the last release", requires("history"), () => {
     await site.replace("new", 0, 1);
     await searches.check();
     assert.equal((await site.whole(1)).format, 12);
-    assert.match(await site.succeed("new", 0, "status"), /to unlock calendar timers/);
+    assert.match((await site.run("new", 0, "status")).stderr, /to unlock calendar timers/);
     await site.succeed("new", 0, "upgrade", "finish");
     const { format, upgrade } = await site.whole(1);
     assert.deepEqual([format, upgrade], [newestFormat, undefined]);
