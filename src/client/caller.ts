@@ -312,7 +312,7 @@ export class Caller implements CallOwner {
   expired(call: PendingCall): void {
     const { link } = call;
     const node = call.isSent && link !== undefined ? link.node : "";
-    if (node !== "") link?.doubt();
+    if (node !== "") link?.doubt(true);
     this.#settle(call, false);
     if (!call.wasSent && link?.isReady === true) call.reject(crowdedError(call, link.node));
     else call.reject(deadlineError(call, node, link?.problem ?? this.#links.problem()));

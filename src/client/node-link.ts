@@ -12,11 +12,11 @@ import { withoutLogin } from "../model/address-login.ts";
 import type { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { NodeId } from "../model/ids.ts";
-import type { Platform, Timer } from "../platform/platform.ts";
+import type { Timer } from "../platform/platform.ts";
 import { clientDialBackOff, fullJitterMs } from "../model/back-off.ts";
 import { standings } from "../routing/target.ts";
 import { MessageChannel } from "../transport/message-channel.ts";
-import { highWaterBytes, type CloseReason, type Transport } from "../transport/transport.ts";
+import { highWaterBytes, type CloseReason } from "../transport/transport.ts";
 import { protocolMax, protocolMin } from "../wire/agreement.ts";
 import { closeCodes } from "../wire/close-codes.ts";
 import { clientFrameLimits } from "../wire/codecs/client-codecs.ts";
@@ -31,7 +31,7 @@ import {
   type WelcomeMessage,
 } from "../wire/messages.ts";
 import { tokenOf, type Credentials } from "./credentials.ts";
-import { Pulse } from "./pulse.ts";
+import { Pulse, type World } from "./pulse.ts";
 
 /** The time limit for connecting to a node and receiving its welcome. */
 const dialTimeoutMs = 5_000;
@@ -52,17 +52,13 @@ export const noAnswer = "the node does not answer";
 /** Why a link was not admitted. `error` is what the client's own `auth` has failed with. */
 export type Refusal = Pick<RefusedMessage, "code" | "message"> & { readonly error?: LatticeError };
 
-export interface LinkOwner {
+export interface LinkOwner extends World {
   /** The caller id that the client puts on its calls. */
   readonly caller: string;
-  readonly platform: Platform;
-  readonly transport: Transport;
   readonly cluster: string;
   readonly auth: Credentials | undefined;
   /** Whether the client calls every node directly, instead of staying with one. */
   readonly direct: boolean;
-  /** Whether the client is a node's own. Its watches are not forwarded, as they could go in a circle. */
-  readonly isOfNode: boolean;
   /**
    * Called when the node's welcome completes the handshake, so the link can carry calls. Throw to
    * reject the node, or return false to connect again at once.
@@ -130,6 +126,11 @@ export class NodeLink {
 
   get isStalled(): boolean {
     return this.#pulse?.isStalled === true;
+  }
+
+  /** Whether the node has announced a large frame, which may be the cause of a stall. */
+  get isDownloading(): boolean {
+    return this.#pulse?.isDownloading === true;
   }
 
   /**
@@ -252,9 +253,12 @@ export class NodeLink {
     this.#restFor(random() * awaitedRestMs);
   }
 
-  /** Probes the node, because the connection may be dead. */
-  doubt(): void {
-    this.#pulse?.doubt();
+  /**
+   * Probes the node, because the connection may be dead.
+   * @param isUrgent whether a call has missed its deadline
+   */
+  doubt(isUrgent = false): void {
+    this.#pulse?.doubt(isUrgent);
   }
 
   /** Probes the node if nothing has arrived since the last check. */
@@ -346,8 +350,8 @@ export class NodeLink {
   };
 
   #hello(): void {
-    const { auth, cluster, isOfNode, caller } = this.#owner;
-    const features = [callerFeature + caller, ...(isOfNode ? [] : [stayingFeature])];
+    const { auth, cluster, direct, caller } = this.#owner;
+    const features = [callerFeature + caller, ...(direct ? [] : [stayingFeature])];
     const hello = {
       type: "hello",
       protocolMin,
@@ -405,7 +409,7 @@ export class NodeLink {
 
   #receive(message: Message): void {
     if (this.#state === "ready") {
-      this.#pulse?.heard(message);
+      this.#pulse?.heard(message, this.inFlightCount > 0);
       if (message.type === "goodbye") this.#leaving();
       else if (message.type === "renew") this.#renew();
       else if (message.type === "refused") this.#refusedBy(message);

@@ -12,6 +12,7 @@ import type { Transport } from "../transport/transport.ts";
 import type { Message, WelcomeMessage } from "../wire/messages.ts";
 import type { Credentials } from "./credentials.ts";
 import { NodeLink, type LinkOwner, type Refusal } from "./node-link.ts";
+import { downloadRoundsAtFirst } from "./pulse.ts";
 
 /** The maximum number of links per client. Calls to further nodes are forwarded. */
 const maxLinks = 128;
@@ -50,7 +51,9 @@ export class NodeLinks implements LinkOwner {
   readonly cluster: string;
   readonly auth: Credentials | undefined;
   readonly direct: boolean;
+  /** Whether the client is a node's own. Its watches are not forwarded, as they could go in a circle. */
   readonly isOfNode: boolean;
+  downloadRoundsMax = downloadRoundsAtFirst;
   readonly #options: NodeLinksOptions;
   readonly #byAddress = new Map<string, NodeLink>();
   /** The link to each member of the routing table. The slot -1, for no member, has none. */

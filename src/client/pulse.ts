@@ -8,6 +8,10 @@
  *
  * A busy node is silent too. To tell the two apart, a _scout_ opens a second connection. A node
  * that accepts it has had time to answer on the first.
+ *
+ * A slow link delivers no message while a large frame crosses it. Node.js sees the bytes of a
+ * download arrive. For uploads, and for downloads in browsers, the link gets an _allowance_: the
+ * time that the frame needs on a slow link.
  */
 import { noop } from "../model/empty.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
@@ -22,6 +26,10 @@ const scoutRounds = 2;
 const scoutMs = 2_500;
 /** A link counts as dead if it delivers nothing for this many rounds after it was doubted. */
 const deadRounds = 5;
+/** The size of the largest WebSocket ping. A proxy may send pings, so they show nothing of the node. */
+const pingBytesMax = 127;
+/** The first value of `World.downloadRoundsMax`. */
+export const downloadRoundsAtFirst = 15;
 
 /**
  * A deliberately invalid watch request, used as a liveness probe for nodes of protocol version 7,
@@ -39,9 +47,14 @@ const watchOfNothing: Message = {
   resume: "",
 };
 
-interface World {
+export interface World {
   readonly platform: Platform;
   readonly transport: Transport;
+  /**
+   * The longest allowance for a download while no call's deadline limits the wait. It doubles
+   * whenever it is used up, so a slow download succeeds in the end.
+   */
+  downloadRoundsMax: number;
 }
 
 export class Pulse {
@@ -51,7 +64,9 @@ export class Pulse {
   readonly #changed: (isDead: boolean) => void;
   /** For each unanswered probe, the rounds that a slow link needs for the upload before it. */
   readonly #uploads: number[] = [];
-  /** The rounds that a slow link needs for the frame that the node has announced. */
+  /** Whether the node has announced a large frame, which has not arrived yet. */
+  isDownloading = false;
+  /** The allowance for that frame, in rounds. */
   #download = 0;
   /** The timer of the current round; `undefined` unless the pulse is waiting for a message. */
   #timer: Timer | undefined;
@@ -59,8 +74,8 @@ export class Pulse {
   #scout: Connection | undefined;
   /** The round from which the link counts as silent; `Infinity` until the scout is back. */
   #silentFrom = Infinity;
-  /** How late the node was when the link was doubted; `Infinity` without a doubt. */
-  #doubtedAt = Infinity;
+  /** The round from which the link counts as dead; `Infinity` without a doubt. */
+  #deadFrom = Infinity;
   /** The number of calls of `checkQuiet` since the last message. */
   #quietCount = 0;
 
@@ -77,9 +92,9 @@ export class Pulse {
     this.#changed = changed;
   }
 
-  /** Whether the node is a round late. It may only be busy, or be receiving a large upload. */
+  /** Whether the node is a round late. It may only be busy, or a large frame may be under way. */
   get isStalled(): boolean {
-    return this.#roundCount > this.#download;
+    return this.#roundCount > 0;
   }
 
   /** Whether the node is later than a slow link or a busy node would explain. */
@@ -87,21 +102,32 @@ export class Pulse {
     return this.#roundCount >= this.#silentFrom;
   }
 
-  get #lateRounds(): number {
-    return this.#roundCount - this.#download - (this.#uploads[0] ?? 0);
+  get #allowance(): number {
+    return this.#download + (this.#uploads[0] ?? 0);
   }
 
-  /** Records that a message arrived, which proves that the node is alive. */
-  heard(message: Message): void {
+  /**
+   * Records that a message arrived, which proves that the node is alive.
+   * @param hasCalls whether calls are in flight on the link
+   */
+  heard(message: Message, hasCalls: boolean): void {
     const { type } = message;
     if (type === "echo" ? message.reply : type === "watch-end" && message.id === 0)
       this.#uploads.shift();
-    this.#download = type === "large" ? roundsFor(message.bytes) : 0;
+    this.isDownloading = type === "large";
+    this.#download =
+      type === "large" && this.#channel.receivedBytes === undefined
+        ? Math.min(roundsFor(message.bytes), hasCalls ? Infinity : this.#world.downloadRoundsMax)
+        : 0;
+    this.#endWait();
+  }
+
+  #endWait(): void {
     this.#quietCount = 0;
     if (this.#timer === undefined) return;
-    const wasLate = this.#roundCount > 0;
+    const wasLate = this.isStalled;
     this.#roundCount = 0;
-    this.#doubtedAt = this.#silentFrom = Infinity;
+    this.#deadFrom = this.#silentFrom = Infinity;
     this.stop();
     if (wasLate) this.#changed(false);
   }
@@ -111,9 +137,13 @@ export class Pulse {
     if (++this.#quietCount === 2) this.#ask();
   }
 
-  /** Probes the node, and gives the connection up if it does not answer. */
-  doubt(): void {
-    this.#doubtedAt = Math.min(this.#doubtedAt, Math.max(0, this.#lateRounds));
+  /**
+   * Probes the node, and gives the connection up if it does not answer.
+   * @param isUrgent whether a call has missed its deadline, after which there is no allowance
+   */
+  doubt(isUrgent: boolean): void {
+    const from = Math.max(this.#roundCount, isUrgent ? 0 : this.#allowance);
+    this.#deadFrom = Math.min(this.#deadFrom, from + deadRounds);
     this.#ask();
   }
 
@@ -140,14 +170,20 @@ export class Pulse {
   }
 
   #beginRound(): void {
-    const { timers } = this.#world.platform;
+    const world = this.#world;
+    const { timers } = world.platform;
+    const receivedBytes = this.#channel.receivedBytes ?? 0;
     const timer = timers.after(roundMs, () => {
       timers.afterPoll(() => {
         if (timer !== this.#timer) return;
-        this.#roundCount += 1;
+        if ((this.#channel.receivedBytes ?? 0) > receivedBytes + pingBytesMax)
+          return this.#endWait();
+        const round = ++this.#roundCount;
         this.#beginRound();
-        if (this.#lateRounds === scoutRounds) this.#sendScout();
-        if (this.isStalled) this.#changed(this.#lateRounds >= this.#doubtedAt + deadRounds);
+        if (round === this.#download && round === world.downloadRoundsMax)
+          world.downloadRoundsMax *= 2;
+        if (round === this.#allowance + scoutRounds) this.#sendScout();
+        this.#changed(round >= this.#deadFrom);
       });
     });
     this.#timer = timer;

@@ -227,9 +227,8 @@ export class Watches {
   #moveToPrimary(session: WatchSession, link: NodeLink): void {
     const { links } = this.#options;
     const { partition } = session.target;
-    // A primary that is only late is no quicker through another node.
     const isAtPrimary = links.isPrimary(partition, link);
-    const isStuck = isAtPrimary && links.direct ? link.isLost : link.isStalled;
+    const isStuck = this.#isStuck(link, isAtPrimary);
     if (!isStuck && isAtPrimary && !(session.isForwarded && links.direct)) return;
     const better = links.route(partition, []);
     if (better?.isReady !== true || better.isStalled) return;
@@ -237,6 +236,15 @@ export class Watches {
     link.send({ type: "unwatch", id: session.id });
     session.tried = [];
     this.#attach(session);
+  }
+
+  #isStuck(link: NodeLink, isAtPrimary: boolean): boolean {
+    const { links } = this.#options;
+    // A primary that is only late is no quicker through another node, and a download from a live
+    // member would only begin again there.
+    const isPatient =
+      (isAtPrimary && links.direct) || (link.isDownloading && links.slotOf(link) >= 0);
+    return isPatient ? link.isLost : link.isStalled;
   }
 
   linkEnded(link: NodeLink): void {

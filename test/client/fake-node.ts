@@ -12,6 +12,7 @@ import type { Value } from "../../src/model/value.ts";
 import type { VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 import { partitionOf } from "../../src/ring/partition.ts";
+import { announceLargeFrames } from "../../src/runtime/clients/large-frames.ts";
 import { MemoryNetwork } from "../../src/transport/memory-network.ts";
 import { MessageChannel } from "../../src/transport/message-channel.ts";
 import { agree, protocolMax } from "../../src/wire/agreement.ts";
@@ -68,6 +69,8 @@ export class FakeNode {
   readonly calls: CallMessage[] = [];
   readonly watches: WatchMessage[] = [];
   readonly other: Message[] = [];
+  /** The features that the latest `hello` has listed. */
+  features: readonly string[] = [];
   readonly channels = new Set<MessageChannel>();
   /** How calls are answered; by default with the number of calls so far. */
   answer: (call: CallMessage) => Answer = () => ({ value: encodeValue(this.calls.length) });
@@ -121,6 +124,7 @@ export class FakeNode {
   #receive(channel: MessageChannel, message: Message): void {
     switch (message.type) {
       case "hello": {
+        this.features = message.features;
         const node = {
           id: this.name,
           boot: 1,
@@ -139,6 +143,7 @@ export class FakeNode {
         const { protocol } = this.#cluster;
         channel.send({ type: "welcome", protocol, features: [], cluster, node });
         channel.send(this.#cluster.table());
+        announceLargeFrames(channel);
         this.channels.add(channel);
         break;
       }

@@ -1,10 +1,16 @@
 /** A client whose connection to one node is silent, slow or impossible, while the nodes are healthy. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { ClientWorld } from "../../src/client/client.ts";
+import { encodeValue } from "../../src/codec/value-bytes.ts";
 import { crdt, defineFunction, event } from "../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../src/entry/testing.ts";
+import { onDoubt } from "../../src/platform/browser/on-doubt.ts";
+import { fastLink } from "../../src/transport/memory-pipe.ts";
+import type { Connection } from "../../src/transport/transport.ts";
+import { stayingFeature } from "../../src/wire/messages.ts";
 import { FakeCluster } from "./fake-node.ts";
-import { assertQuiet } from "./outcomes.ts";
+import { assertQuiet, refusal } from "./outcomes.ts";
 
 const room = defineFunction({
   whenSplit: "refuse",
@@ -174,4 +180,150 @@ test("with nodes of 0.7.0, later calls avoid a silent connection, and those in f
   await cluster.time.settled(handle.total());
   assert.deepEqual(cluster.callLog, ["a total", "b total"]);
   await cluster.time.settled(held);
+});
+
+test("nodes of 0.7.0 forward no watch of a direct client, which would stay forwarded for good", async () => {
+  const cluster = await FakeCluster.start({ protocol: 14 });
+  for (const direct of [true, false]) {
+    await cluster.connect({ direct });
+    assert.equal(cluster.node("a").features.includes(stayingFeature), !direct);
+  }
+});
+
+/** A page checks its connections regularly, and sees nothing of a frame until it is whole. */
+function pageOf(cluster: FakeCluster): ClientWorld {
+  const { platform, transport } = cluster.world("client");
+  const dial = transport.dial.bind(transport);
+  transport.dial = (...args) =>
+    new Proxy(dial(...args), {
+      get(connection, name: keyof Connection) {
+        const member = name === "receivedBytes" ? undefined : connection[name];
+        return typeof member === "function" ? member.bind(connection) : member;
+      },
+    });
+  return { platform, transport, onDoubt: (look) => onDoubt(look, platform.timers, {}) };
+}
+
+const worlds = { "Node.js": (cluster: FakeCluster) => cluster.world("client"), "a page": pageOf };
+const large = "x".repeat(900_000);
+const snapshot = { type: "snapshot", version: "v", degraded: false } as const;
+
+/** Makes a connection stand still in the middle of the frame that `send` causes. New ones work. */
+async function breakOff(cluster: FakeCluster, from: string, to: string, send: () => void) {
+  cluster.network.setLink(from, to, { ...fastLink, bytesPerMs: 0.05 });
+  send();
+  await cluster.time.sleep(200);
+  cluster.network.setLink(from, to, fastLink);
+}
+
+/** Starts a watch, and has the node `a` break off its first value. */
+async function breakOffWatch(cluster: FakeCluster, watch: AsyncIterable<unknown>): Promise<void> {
+  const a = cluster.node("a");
+  collect(watch);
+  await cluster.until(() => a.watches.length === 1);
+  const { id } = a.watches[0]!;
+  await breakOff(cluster, "a", "client", () =>
+    a.broadcast({ ...snapshot, id, value: encodeValue(large) }),
+  );
+}
+
+for (const [where, worldOf] of Object.entries(worlds)) {
+  test(`in ${where}, a call follows a takeover although its large answer has begun`, async () => {
+    const cluster = await FakeCluster.start();
+    const client = await cluster.connect({}, worldOf(cluster));
+    const a = cluster.node("a");
+    a.answer = () => undefined;
+    const total = client.get("cart", "alice").total();
+    await cluster.until(() => a.calls.length === 1);
+    await breakOff(cluster, "a", "client", () => a.respond(a.calls[0]!, FakeCluster.value(large)));
+    cluster.move(["b", "c"], "b");
+    await cluster.until(() => cluster.callLog.includes("b total"), 5_000);
+    assert.equal(await cluster.time.settled(total), 1);
+  });
+
+  for (const transfer of ["upload", "download"]) {
+    test(`in ${where}, a missed deadline ends the only connection, which died in a large ${transfer}`, async () => {
+      const cluster = await FakeCluster.start({ nodes: ["a"] });
+      const client = await cluster.connect({}, worldOf(cluster));
+      const handle = client.get("cart", "alice");
+      const hasty = handle.with({ timeoutMs: 2_000 });
+      const a = cluster.node("a");
+      const isUpload = transfer === "upload";
+      let call!: Promise<unknown>;
+      a.answer = () => FakeCluster.value(large);
+      await breakOff(cluster, isUpload ? "client" : "a", isUpload ? "a" : "client", () => {
+        call = isUpload ? hasty.add({ sku: large, quantity: 1 }) : hasty.total();
+      });
+      a.answer = () => FakeCluster.value(7);
+      assert.equal((await refusal(cluster, call)).code, "deadline_exceeded");
+      await cluster.time.sleep(5_500);
+      assert.equal(await cluster.time.settled(hasty.total()), 7);
+    });
+  }
+
+  test(`in ${where}, a watch leaves a connection that died in a large value`, async () => {
+    const cluster = await FakeCluster.start();
+    const client = await cluster.connect({}, worldOf(cluster));
+    await breakOffWatch(cluster, client.get("cart", "alice").watch());
+    const isRenewed = () => cluster.nodes.flatMap(({ watches }) => watches).length > 1;
+    await cluster.until(isRenewed, 30_000);
+  });
+
+  test(`in ${where}, a staying client's watch leaves a node that died in a large value`, async () => {
+    const cluster = await FakeCluster.start({ nodes: ["a", "b"] });
+    const nodes = cluster.nodes.map(({ address }) => address);
+    cluster.network.cut("client", "b");
+    const client = await cluster.connect({ nodes, direct: false }, worldOf(cluster));
+    cluster.network.healAll();
+    await breakOffWatch(cluster, client.get("cart", "alice").watch());
+    const b = cluster.node("b");
+    await cluster.until(() => b.channels.size === 1, 12_000);
+    const table = cluster.table();
+    const owners = table.owners.map(({ partition }) => ({ partition, members: [] }));
+    b.broadcast({ ...table, members: table.members.slice(1), owners });
+    await cluster.until(() => b.watches.length === 1, 5_000);
+  });
+
+  for (const direct of [true, false]) {
+    test(`in ${where}, slow downloads arrive at a client that is ${direct ? "direct" : "staying"}`, async () => {
+      const cluster = await FakeCluster.start();
+      const nodes = cluster.nodes.map(({ address }) => address);
+      const client = await cluster.connect({ nodes, direct }, worldOf(cluster));
+      const handle = client.get("cart", "alice");
+      await cluster.time.settled(handle.total());
+      const value = "x".repeat(500_000);
+      for (const node of cluster.nodes) {
+        cluster.network.setLink(node.name, "client", { delayMs: () => 50, bytesPerMs: 20 });
+        node.answer = () => FakeCluster.value(value);
+      }
+      assert.equal(await cluster.time.settled(handle.total()), value);
+      assert.equal(cluster.callLog.length, 2);
+      const values = collect(handle.watch());
+      let sentCount = 0;
+      for (let second = 0; second < 60 && values.length === 0; second++) {
+        await cluster.time.sleep(1_000);
+        for (const node of cluster.nodes)
+          for (const { id } of node.watches.splice(0)) {
+            node.broadcast({ ...snapshot, id, value: encodeValue(value) });
+            sentCount += 1;
+          }
+      }
+      assert.equal(values.length, 1);
+      // A page gives up its first download, and may return to the primary during its second.
+      assert.ok(sentCount <= (worldOf === pageOf ? 3 : 1));
+    });
+  }
+}
+
+test("in Node.js, a missed deadline does not end a connection on which bytes arrive", async () => {
+  const cluster = await FakeCluster.start({ nodes: ["a"] });
+  const handle = (await cluster.connect({}, cluster.world("client"))).get("cart", "alice");
+  const value = "x".repeat(100_000);
+  cluster.network.setLink("a", "client", { delayMs: () => 50, bytesPerMs: 5 });
+  cluster.node("a").answer = ({ operation }) =>
+    operation === "total" ? FakeCluster.value(value) : undefined;
+  const total = handle.total();
+  await refusal(cluster, handle.with({ timeoutMs: 1_000 }).visit());
+  assert.equal(await cluster.time.settled(total), value);
+  assert.deepEqual(cluster.callLog, ["a total", "a visit"]);
 });
