@@ -211,17 +211,13 @@ export class Connection implements NodeLinksEvents {
     this.#settings = settings;
     this.platform = platform;
     const { table, aborts } = this;
-    const { nodes, cluster, direct, protection, session, auth } = settings;
-    this.#cluster = cluster;
+    this.#cluster = settings.cluster;
     const links = new NodeLinks({
+      ...settings,
       caller: platform.ids.unique(),
       platform,
       transport,
       table,
-      nodes,
-      cluster,
-      auth,
-      direct,
       isOfNode,
       events: this,
     });
@@ -230,11 +226,10 @@ export class Connection implements NodeLinksEvents {
     this.links = links;
     this.#time = new ClusterTime(platform.clock);
     this.#caller = new Caller({
+      ...settings,
       platform,
       table,
       links,
-      protection,
-      session,
       clusterTime: this.#time,
       partitionOf: partition,
       aborts,
@@ -388,8 +383,6 @@ export class Connection implements NodeLinksEvents {
       case "echo":
         if (!message.reply) link.send({ type: "echo", reply: true });
         break;
-      case "large":
-        break;
       case "snapshot":
       case "change":
         this.#watches.changed(link, message);
@@ -401,8 +394,7 @@ export class Connection implements NodeLinksEvents {
         this.#watches.ended(link, message);
         break;
       default:
-        // Not for clients: a newer node may send messages that this version does not know.
-        this.platform.logger.debug("ignored a message", { type: message.type, node: link.node });
+      // The link has dealt with all other messages that its decoder accepts.
     }
   }
 
