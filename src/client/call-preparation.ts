@@ -7,7 +7,7 @@ import { operationNotFound } from "../definition/calling/handle.ts";
 import { didYouMean, quote } from "../definition/checks/known-names.ts";
 import { DataError } from "../model/data-error.ts";
 import { LatticeError } from "../model/error.ts";
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import { holderOperation, isReading, searchOperation } from "../model/readings.ts";
 import { checkValue } from "../model/value-check.ts";
 import type { Value } from "../model/value.ts";
@@ -44,7 +44,7 @@ export function entryFor(entry: CatalogueEntry, operation: string): CatalogueEnt
   if (entry.keyed?.includes(operation)) return { ...entry, stateless: false };
   if (!isReading(operation)) return entry;
   const stateless = operation === searchOperation || operation === holderOperation;
-  return { ...entry, stateless, deadlineMs: limits.deadlineMsMax };
+  return { ...entry, stateless, deadlineMs: clientLimits.deadlineMsMax };
 }
 
 /**
@@ -68,11 +68,11 @@ export function encodeInput(
 ): Uint8Array {
   if (input === undefined) return noInput;
   const bytes = encodeValue(checkInput(input));
-  if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
+  if (bytes.length <= clientLimits.clientPayloadBytesMax) return bytes;
   throw new LatticeError(
     "too_large",
     `${entry.name} ${operation}: the input has ${bytes.length} bytes, at most ` +
-      `${limits.clientPayloadBytesMax} are allowed; send it in parts`,
+      `${clientLimits.clientPayloadBytesMax} are allowed; send it in parts`,
     { function: entry.name },
   );
 }

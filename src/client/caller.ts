@@ -10,7 +10,7 @@ import { chainDeadlineMs } from "../definition/calling/pipe.ts";
 import { assert } from "../model/assert.ts";
 import { withoutLogin } from "../model/address-login.ts";
 import { LatticeError, withDetails } from "../model/error.ts";
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import type { SeenPosition } from "../model/log-position.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import { DeadlineWheel, notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
@@ -472,7 +472,7 @@ export class Caller implements CallOwner {
  * not extend it.
  */
 function totalMsOf(deadlineMs: number, timeoutMs: number | undefined): number {
-  return Math.min(timeoutMs ?? deadlineMs, deadlineMs, limits.deadlineMsMax);
+  return Math.min(timeoutMs ?? deadlineMs, deadlineMs, clientLimits.deadlineMsMax);
 }
 
 /** A call that waits for its next attempt, as an entry of a deadline wheel. */

@@ -7,7 +7,7 @@ import type { EntityEvent, EventPage } from "../definition/events.ts";
 import type { HandleCallee, HandleWatch } from "../definition/calling/handle.ts";
 import { checkOptions } from "../definition/checks/options.ts";
 import { LatticeError } from "../model/error.ts";
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import { eventsInput, eventsOperation } from "../model/readings.ts";
 
 const isString = (value: unknown): value is string => typeof value === "string";
@@ -100,7 +100,7 @@ export class EventReader implements AsyncIterator<EntityEvent> {
     const options = {
       signal: this.#request.options.signal,
       readFrom: "linearizable",
-      timeoutMs: limits.deadlineMsDefault,
+      timeoutMs: clientLimits.deadlineMsDefault,
     } as const;
     const input = eventsInput(this.#cursor, this.#task);
     const call = { functionName, key, operation: eventsOperation, input, options };

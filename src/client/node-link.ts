@@ -10,7 +10,7 @@
 import { utf8Length } from "../codec/utf8.ts";
 import { withoutLogin } from "../model/address-login.ts";
 import type { LatticeError } from "../model/error.ts";
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import type { NodeId } from "../model/ids.ts";
 import type { Timer } from "../platform/platform.ts";
 import { clientDialBackOff, fullJitterMs } from "../model/back-off.ts";
@@ -276,7 +276,7 @@ export class NodeLink {
     return (
       this.#state === "ready" &&
       !this.#isBlocked &&
-      this.inFlightCount < limits.callsPerConnectionMax
+      this.inFlightCount < clientLimits.callsPerConnectionMax
     );
   }
 
@@ -376,7 +376,7 @@ export class NodeLink {
         if (hello) channel.send({ ...hello, features: [credentialsFeature, ...hello.features] });
         const bytes = utf8Length(token);
         const takenBytes = hello === undefined ? 0 : channel.bufferedBytes;
-        const bytesMax = limits.helloFrameBytesMax - takenBytes - credentialsEnvelopeBytes;
+        const bytesMax = clientLimits.helloFrameBytesMax - takenBytes - credentialsEnvelopeBytes;
         if (bytes <= bytesMax) channel.send({ type: "credentials", token });
         else this.#refuseToken(bytes, bytesMax);
       })

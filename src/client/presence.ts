@@ -3,7 +3,7 @@
  * gaps of some milliseconds, while a client switches nodes, are not reported.
  */
 import { LatticeError } from "../model/error.ts";
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
 import type { Identity } from "./identity.ts";
 import { LatestValue } from "./latest-value.ts";
@@ -78,13 +78,13 @@ export class Presence {
 
   /**
    * Subscribes to the client's connection events.
-   * @throws LatticeError `overloaded` beyond `limits.eventReadersMax`
+   * @throws LatticeError `overloaded` beyond `clientLimits.eventReadersMax`
    */
   events(): AsyncIterableIterator<ClientEvent> {
-    if (this.#readers.size >= limits.eventReadersMax) {
+    if (this.#readers.size >= clientLimits.eventReadersMax) {
       throw new LatticeError(
         "overloaded",
-        `events: this client has ${limits.eventReadersMax} readers already; leave the loop ` +
+        `events: this client has ${clientLimits.eventReadersMax} readers already; leave the loop ` +
           "of some, or call return() on what events() gave",
       );
     }

@@ -18,7 +18,7 @@ import type {
 } from "../definition/search.ts";
 import type { LatticeError } from "../model/error.ts";
 import { hashText } from "../model/hash-text.ts";
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import { searchOperation } from "../model/readings.ts";
 import { checkValue } from "../model/value-check.ts";
 
@@ -163,7 +163,7 @@ async function allResults(
   if (!Array.isArray(given)) throw invalid("queryMany", "keys must be an array");
   const keys = given.slice();
   const results: unknown[] = [];
-  let count = Math.min(keys.length, limits.pageItemsMax);
+  let count = Math.min(keys.length, clientLimits.pageItemsMax);
   do {
     try {
       const page = await ask(keys.slice(results.length, results.length + count));

@@ -7,7 +7,7 @@ import { decodeValue } from "../codec/value-bytes.ts";
 import type { HandleWatch } from "../definition/calling/handle.ts";
 import type { Watch, WatchRequest } from "../definition/calling/watch.ts";
 import { LatticeError } from "../model/error.ts";
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import { broadcastsOperation, eventsOperation, searchOperation } from "../model/readings.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import { letOthersRun } from "../platform/pause.ts";
@@ -109,7 +109,8 @@ export class Watches {
     const { signal } = request.options;
     let session: WatchSession | undefined;
     let stopListening: (() => void) | undefined;
-    const roomBytes = request.query === broadcastsOperation ? limits.broadcastBacklogBytes : 0;
+    const roomBytes =
+      request.query === broadcastsOperation ? clientLimits.broadcastBacklogBytes : 0;
     const values = new LatestValue<unknown>(() => {
       stopListening?.();
       if (session === undefined) return;
@@ -150,7 +151,7 @@ export class Watches {
     if (this.#isClosed) {
       throw new LatticeError("cancelled", "this client is closed: connect a new one");
     }
-    const watchesMax = this.#options.links.isOfNode ? limits.watchesPerNodeMax : maxWatches;
+    const watchesMax = this.#options.links.isOfNode ? clientLimits.watchesPerNodeMax : maxWatches;
     if (this.#sessions.size >= watchesMax) {
       throw new LatticeError(
         "overloaded",

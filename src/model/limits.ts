@@ -3,29 +3,13 @@
  * in that layer. Any overload must hit one of these limits and be refused before it exhausts
  * memory.
  */
-export const limits = {
-  /** The maximum length of a key, in UTF-8 bytes. */
-  keyBytesMax: 512,
-  /** The maximum length of a function, handler or query name, in UTF-16 units. */
-  nameLengthMax: 128,
-  /**
-   * The maximum number of elements nested in one value, containers included; more would not fit the
-   * payload limits anyway.
-   */
-  valueNodesMax: 1_048_576,
+import { clientLimits } from "./client-limits.ts";
 
-  /** The maximum size of the encoded input of one call from a client. */
-  clientPayloadBytesMax: 1024 * 1024,
+export const limits = {
+  ...clientLimits,
+
   /** The maximum size of the encoded inputs of a connection's watches together, which its node keeps. */
   watchInputsBytesMax: 32 * 1024 * 1024,
-  /** The maximum size of one frame, and so one message, between nodes. */
-  nodeFrameBytesMax: 16 * 1024 * 1024,
-  /**
-   * The maximum size of a message on a control channel: a larger one would delay probes behind it.
-   */
-  controlMessageBytesMax: 16 * 1024,
-  /** The maximum size of the first frame of a connection, before the peer is known. */
-  helloFrameBytesMax: 8 * 1024,
   /** The time allowed from accepting a connection to the end of its handshake. */
   helloDeadlineMs: 5_000,
   /**
@@ -36,8 +20,7 @@ export const limits = {
   /** The maximum number of connections per node. */
   connectionsMax: 10_000,
 
-  /** The maximum number of calls in flight per connection, and per node. */
-  callsPerConnectionMax: 1_024,
+  /** The maximum number of calls in flight per node. */
   callsPerNodeMax: 16_384,
   /**
    * The maximum total size of the webhook bodies that a node holds at once. The limit is needed
@@ -47,35 +30,16 @@ export const limits = {
   /** The maximum number of calls waiting for one entity. */
   entityQueueMax: 12_288,
   /**
-   * The maximum number of partition log positions that one reply reports to the client's session.
-   * Those of the call itself take priority over those of further calls that it led to.
-   */
-  seenPositionsMax: 256,
-  /** The maximum length of a session token: several times what 65,536 partitions need. */
-  tokenLengthMax: 1_048_576,
-  /** The maximum nesting depth of `ctx.get` calls, and the maximum length of a pipe. */
-  callDepthMax: 16,
-  deadlineMsDefault: 30_000,
-  deadlineMsMax: 300_000,
-  /**
    * A partition refuses calls whose deadline is before a cutoff time, its watermark. This is how
    * far the watermark trails the clock, to allow for clock skew.
    */
   watermarkLagMs: 10_000,
 
   /**
-   * The maximum number of bytes queued for a client or node that has stopped reading. Beyond it,
-   * the connection is closed.
-   */
-  unreadBytesMax: 128 * 1024 * 1024,
-
-  /**
    * The maximum number of node events queued for one reader. Beyond it, the oldest are dropped and
    * counted.
    */
   eventBacklogMax: 4_096,
-  /** The maximum number of readers of one node's events. */
-  eventReadersMax: 64,
 
   /**
    * The maximum encoded size of one event. `emittedBytesMax` limits the total size of the events
@@ -98,11 +62,6 @@ export const limits = {
   failedTasksMax: 50_000,
   failedTasksBytesMax: 64 * 1024 * 1024,
 
-  /**
-   * The bytes of broadcasts that a client buffers for one reader; beyond it the oldest are dropped.
-   */
-  broadcastBacklogBytes: 4 * 1024 * 1024,
-
   /** The maximum number of indexed values per function. */
   indexValuesMax: 32,
   indexTextLengthMax: 1_024,
@@ -112,10 +71,6 @@ export const limits = {
   watchedMatchesMax: 10_000,
   /** The most keys and searches that one run of a watched query follows on one node. */
   watchedReadsMax: 10_000,
-  /** The most watches that a node serves, and the most that it forwards to others. */
-  watchesPerNodeMax: 100_000,
-  /** The most items of a page, and the most keys in one request of `queryMany`. */
-  pageItemsMax: 1_024,
 
   /** The maximum number of keys in one `ctx.transact`, including the called key. */
   transactionKeysMax: 64,

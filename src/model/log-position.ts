@@ -3,7 +3,7 @@
  * shown older state.
  */
 import type { PartitionId } from "./ids.ts";
-import { limits } from "./limits.ts";
+import { clientLimits } from "./client-limits.ts";
 import { compareTerms, type Term } from "./term.ts";
 
 export interface LogPosition {
@@ -44,7 +44,7 @@ export function withSearched(
   searched: readonly SeenPosition[],
 ): readonly SeenPosition[] {
   if (searched.length === 0) return called;
-  const hasRoom = called.length + searched.length < limits.seenPositionsMax;
+  const hasRoom = called.length + searched.length < clientLimits.seenPositionsMax;
   const label = hasRoom ? [labelFor(searched[0]!.partition, "searched")] : [];
   return [...called, ...label, ...searched];
 }

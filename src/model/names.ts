@@ -4,7 +4,7 @@
  * message that says what is wrong.
  */
 import { DataError } from "./data-error.ts";
-import { limits } from "./limits.ts";
+import { clientLimits } from "./client-limits.ts";
 import { shortened } from "./shown.ts";
 
 const functionNamePattern = /^[A-Za-z][\w.-]{0,127}$/;
@@ -73,9 +73,9 @@ export function checkClusterName(name: unknown): asserts name is string {
 export function checkKey(key: unknown): asserts key is string {
   if (typeof key !== "string") refuse("key", key, "a key is a string");
   if (key.length === 0) refuse("key", key, "a key must not be empty");
-  const bytes = key.length > limits.keyBytesMax ? key.length : countKeyBytes(key);
-  if (bytes > limits.keyBytesMax) {
-    refuse("key", key, `a key must not be longer than ${limits.keyBytesMax} bytes of UTF-8`);
+  const bytes = key.length > clientLimits.keyBytesMax ? key.length : countKeyBytes(key);
+  if (bytes > clientLimits.keyBytesMax) {
+    refuse("key", key, `a key must not be longer than ${clientLimits.keyBytesMax} bytes of UTF-8`);
   }
 }
 

@@ -10,7 +10,7 @@
  */
 import { isPlainObject, isThenable } from "./any-realm.ts";
 import { DataError } from "./data-error.ts";
-import { limits } from "./limits.ts";
+import { clientLimits } from "./client-limits.ts";
 import { unpairedSurrogateAt } from "./names.ts";
 import { maxEncodedDepth, maxValueDepth, setProperty, type Value } from "./value.ts";
 
@@ -25,7 +25,7 @@ export const dateAdvice =
   "date.getTime() if your times are stored as numbers, or date.toISOString() if they are strings";
 
 const unawaited = "a Promise is not a value; await it first";
-const valueBounds: ValueBounds = { depthMax: maxValueDepth, nodesMax: limits.valueNodesMax };
+const valueBounds: ValueBounds = { depthMax: maxValueDepth, nodesMax: clientLimits.valueNodesMax };
 /** The bounds on a container of many values, such as a key's whole state or a page of events. */
 export const containerBounds: ValueBounds = { depthMax: maxEncodedDepth, nodesMax: 16_777_216 };
 
@@ -35,7 +35,7 @@ export const containerBounds: ValueBounds = { depthMax: maxEncodedDepth, nodesMa
  * and are left out, as in JSON.
  *
  * @param path name of the value in messages: `line` gives `line.price: BigInt is not a value`
- * @throws DataError `invalid_argument`, naming the path; `too_large` above `limits.valueNodesMax`
+ * @throws DataError `invalid_argument`, naming the path; `too_large` above `clientLimits.valueNodesMax`
  */
 export function checkValue(value: unknown, path: string, bounds = valueBounds): Value {
   switch (typeof value) {

@@ -2,7 +2,7 @@
  * Limits and intervals that all transports share, so that the simulated network fails like the real
  * one.
  */
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 
 /** The default size limit of a frame. A larger frame closes the connection with code 1009. */
 export const maxFrameBytesDefault = 16 * 1024 * 1024;
@@ -11,7 +11,7 @@ export const dialTimeoutMsDefault = 5000;
  * The default limit on the bytes queued for sending to a peer. Above it, a peer that reads nothing
  * is disconnected within seconds.
  */
-export const maxBufferedBytesDefault = limits.unreadBytesMax;
+export const maxBufferedBytesDefault = clientLimits.unreadBytesMax;
 /** A peer that reads none of its pending bytes for this long is disconnected. */
 export const stuckMsDefault = 10_000;
 /**

@@ -4,7 +4,7 @@
  * they may send only a few small messages. Control channels only carry small messages, so that
  * probes are never delayed.
  */
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import { messageCodes, type MessageType } from "./message-codes.ts";
 import type { NameLimits } from "./codecs/link-names.ts";
 
@@ -81,8 +81,8 @@ const newWithClients = {
 };
 
 const betweenNodes = {
-  messageBytesMax: limits.nodeFrameBytesMax - frameSlackBytes,
-  frameBytesMax: limits.nodeFrameBytesMax,
+  messageBytesMax: clientLimits.nodeFrameBytesMax - frameSlackBytes,
+  frameBytesMax: clientLimits.nodeFrameBytesMax,
   sealBytes,
   namesMax: 4096,
   nameBytesMax: 512,
@@ -97,8 +97,8 @@ export const linkRules: Readonly<Record<LinkKind, LinkRules>> = {
   },
   "from-client": {
     kind: "from-client",
-    messageBytesMax: limits.clientPayloadBytesMax + envelopeBytesMax,
-    frameBytesMax: limits.clientPayloadBytesMax + envelopeBytesMax + frameSlackBytes,
+    messageBytesMax: clientLimits.clientPayloadBytesMax + envelopeBytesMax,
+    frameBytesMax: clientLimits.clientPayloadBytesMax + envelopeBytesMax + frameSlackBytes,
     sealBytes,
     namesMax: 128,
     nameBytesMax: 160,
@@ -112,9 +112,9 @@ export const linkRules: Readonly<Record<LinkKind, LinkRules>> = {
   control: {
     ...betweenNodes,
     kind: "control",
-    messageBytesMax: limits.controlMessageBytesMax,
-    frameBytesMax: 3 * limits.controlMessageBytesMax,
-    sealBytes: limits.controlMessageBytesMax,
+    messageBytesMax: clientLimits.controlMessageBytesMax,
+    frameBytesMax: 3 * clientLimits.controlMessageBytesMax,
+    sealBytes: clientLimits.controlMessageBytesMax,
   },
   data: { ...betweenNodes, kind: "data" },
   bulk: { ...betweenNodes, kind: "bulk" },

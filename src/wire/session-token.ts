@@ -15,7 +15,7 @@
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
-import { limits } from "../model/limits.ts";
+import { clientLimits } from "../model/client-limits.ts";
 import type { LogPosition } from "../model/log-position.ts";
 
 export interface SessionToken {
@@ -69,7 +69,7 @@ export function readToken(text: string): SessionToken {
   const settled = new Set<PartitionId>();
   try {
     const [first, count = "", names = "", written = "", ...rest] = text.split(".");
-    demand(first === version && rest.length === 0 && text.length <= limits.tokenLengthMax);
+    demand(first === version && rest.length === 0 && text.length <= clientLimits.tokenLengthMax);
     const partitionCount = toNumber(count);
     const processes = partsOf(names).map(fromText);
     let partition = 0;

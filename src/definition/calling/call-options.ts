@@ -1,7 +1,7 @@
 /** The options of `.with(…)`. They apply to every call made through the handle that it returns. */
 import type { Acks, ReadFrom, WhenSplit } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
-import { limits } from "../../model/limits.ts";
+import { clientLimits } from "../../model/client-limits.ts";
 import { shownForNumber } from "../../model/shown.ts";
 import { readTraceparent } from "../../model/traceparent.ts";
 import { acksRule, whenSplitRule } from "../checks/shared-rules.ts";
@@ -88,7 +88,7 @@ export const noCallOptions: CallOptions = Object.freeze({});
 const readFroms: readonly unknown[] = ["primary", "any", "linearizable", 2, 3, 4, 5, 6, 7];
 
 const askRules = {
-  timeoutMs: milliseconds(limits.deadlineMsMax),
+  timeoutMs: milliseconds(clientLimits.deadlineMsMax),
   signal: { wanted: "an AbortSignal", accepts: isSignal },
 };
 /** The validation rule for each call option. */
@@ -155,12 +155,12 @@ function merge<O extends CallOptions>(options: O, added: O, rules: OptionRules):
 }
 
 /** The options of a search whose caller has given none. Its timeout is not one that the caller has stated. */
-export const usualSearchOptions: CallOptions = { timeoutMs: limits.deadlineMsDefault };
+export const usualSearchOptions: CallOptions = { timeoutMs: clientLimits.deadlineMsDefault };
 
 /** Returns the options for the calls of a search. */
 export function searchOptionsOf(given: AskOptions): CallOptions {
   if (given.timeoutMs === undefined && given.signal === undefined) return usualSearchOptions;
-  const { timeoutMs = limits.deadlineMsDefault, signal } = given;
+  const { timeoutMs = clientLimits.deadlineMsDefault, signal } = given;
   return mergeCallOptions(noCallOptions, { timeoutMs, signal });
 }
 

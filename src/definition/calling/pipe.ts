@@ -4,7 +4,7 @@
  * to the caller.
  */
 import { LatticeError } from "../../model/error.ts";
-import { limits } from "../../model/limits.ts";
+import { clientLimits } from "../../model/client-limits.ts";
 import { refuseArguments, stageOf, type HandleCall, type HandleStage } from "./handle.ts";
 import { losesArguments } from "./one-input.ts";
 
@@ -56,8 +56,8 @@ export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
   ...rest: S & Fitting<Awaited<ReturnType<F>>, S>
 ): (...args: Parameters<F>) => LastOf<S> {
   const [head, ...stages] = [first, ...(rest as readonly Stage[])].map(describe);
-  if (head === undefined || stages.length === 0 || stages.length >= limits.callDepthMax) {
-    throw invalid(`it takes 2 … ${limits.callDepthMax} stages`);
+  if (head === undefined || stages.length === 0 || stages.length >= clientLimits.callDepthMax) {
+    throw invalid(`it takes 2 … ${clientLimits.callDepthMax} stages`);
   }
   const { source, functionName, key, operation, options } = head;
   if (options.reply === "full") throw invalid('it has no `reply: "full"`');
@@ -77,7 +77,7 @@ export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
 
 /**
  * Returns the time limit of a call. For a chain of calls made with `pipe`, it is the sum of their
- * limits, capped at `limits.deadlineMsMax`.
+ * limits, capped at `clientLimits.deadlineMsMax`.
  */
 export function chainDeadlineMs(
   firstMs: number,
@@ -86,7 +86,7 @@ export function chainDeadlineMs(
 ): number {
   if (laterStages === undefined) return firstMs;
   const totalMs = laterStages.reduce((sum, name) => sum + (deadlineMsOf(name) ?? 0), firstMs);
-  return Math.min(totalMs, limits.deadlineMsMax);
+  return Math.min(totalMs, clientLimits.deadlineMsMax);
 }
 
 function describe(method: Stage): HandleStage {

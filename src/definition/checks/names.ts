@@ -4,7 +4,7 @@
  * `JSON.stringify`.
  */
 import { LatticeError } from "../../model/error.ts";
-import { limits } from "../../model/limits.ts";
+import { clientLimits } from "../../model/client-limits.ts";
 import { checkOperationName } from "../../model/names.ts";
 import { quote } from "./known-names.ts";
 
@@ -47,8 +47,9 @@ export function checkFieldName(name: string, what = "state field"): void {
   if (languageNames.has(name)) {
     refuse(what, name, "every object has a property of that name");
   }
-  if (name.length >= 1 && name.length <= limits.nameLengthMax && !unprintable.test(name)) return;
-  refuse(what, name, `it needs 1 … ${limits.nameLengthMax} printable characters`);
+  if (name.length >= 1 && name.length <= clientLimits.nameLengthMax && !unprintable.test(name))
+    return;
+  refuse(what, name, `it needs 1 … ${clientLimits.nameLengthMax} printable characters`);
 }
 
 function refuse(what: string, name: string, why: string): never {

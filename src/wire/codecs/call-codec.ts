@@ -11,7 +11,7 @@ import { readTraceparent, writeTraceparent } from "../../codec/traceparent-bytes
 import { sharedEncoding } from "../../codec/value-bytes.ts";
 import { plainMetadata, type CallName, type CallMetadata } from "../../model/call-metadata.ts";
 import { errorCodes, LatticeError } from "../../model/error.ts";
-import { limits } from "../../model/limits.ts";
+import { clientLimits } from "../../model/client-limits.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import {
   list,
@@ -43,7 +43,7 @@ import {
  */
 export const keyBytesMax = 4096;
 /** The wire limit for an entity name, `function/key`. */
-export const entityBytesMax = keyBytesMax + limits.nameLengthMax + 1;
+export const entityBytesMax = keyBytesMax + clientLimits.nameLengthMax + 1;
 const ageIdBytesMax = 256;
 /**
  * The wire limit for a nested call's path, such as `2.1` for the first call made by a handler's
@@ -55,7 +55,7 @@ const readTagBytesMax = 512;
 const key = text(keyBytesMax);
 const ageId = text(ageIdBytesMax);
 const path = text(pathBytesMax);
-const chain: Field<readonly string[]> = list(text(entityBytesMax), limits.callDepthMax);
+const chain: Field<readonly string[]> = list(text(entityBytesMax), clientLimits.callDepthMax);
 const readTag = since(11, text(readTagBytesMax), "");
 
 /**
@@ -76,7 +76,7 @@ const logPosition: Field<LogPosition> = {
 };
 const seenPartitions: Field<readonly SeenPosition[]> = list(
   struct<SeenPosition>({ partition: varint, mark: logPosition }),
-  limits.seenPositionsMax,
+  clientLimits.seenPositionsMax,
 );
 
 /**
@@ -256,7 +256,7 @@ export function oversizedInput(call: {
   readonly key: string;
   readonly input: Uint8Array;
 }): LatticeError | undefined {
-  const most = limits.clientPayloadBytesMax;
+  const most = clientLimits.clientPayloadBytesMax;
   if (call.input.length <= most) return undefined;
   const size = call.input.length.toLocaleString("en-US");
   const problem = `${call.functionName}/${call.key}: the input has ${size} bytes encoded`;

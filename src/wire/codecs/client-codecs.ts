@@ -1,6 +1,6 @@
 /** The codecs for clients, without the code that only nodes need. */
 import { assert } from "../../model/assert.ts";
-import { limits } from "../../model/limits.ts";
+import { clientLimits } from "../../model/client-limits.ts";
 import { readFailure, readReply, writeCall } from "./call-codec.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { sharedLayouts, tableOf } from "./message-codecs.ts";
@@ -13,7 +13,7 @@ const clientCodecs = tableOf({
 });
 
 export const clientFrameLimits: FrameLimits = {
-  maxFrameBytes: limits.nodeFrameBytesMax,
+  maxFrameBytes: clientLimits.nodeFrameBytesMax,
   afterWelcome: "to-client",
   codecs: clientCodecs,
 };

@@ -13,7 +13,7 @@ import { MalformedBytes } from "../../codec/malformed.ts";
 import { noBytes } from "../../model/empty.ts";
 import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
-import { limits } from "../../model/limits.ts";
+import { clientLimits } from "../../model/client-limits.ts";
 import { protocolMax } from "../agreement.ts";
 import { oversizedInput, readReply, writeCall } from "./call-codec.ts";
 import { closeCodes, type CloseAdvice } from "../close-codes.ts";
@@ -307,7 +307,7 @@ export class LinkDecoder {
         this.#advice = tooLarge(nameOf(code), length);
         return undefined;
       }
-      if (code === helloCode && frame.length > limits.helloFrameBytesMax) {
+      if (code === helloCode && frame.length > clientLimits.helloFrameBytesMax) {
         this.#advice = tooLarge("frame with a hello", frame.length);
         return undefined;
       }

@@ -2,7 +2,7 @@
  * The layouts of messages that both clients and nodes use. The others are in `client-codecs.ts` and
  * `node-codecs.ts`, so that clients carry no unnecessary code.
  */
-import { limits } from "../../model/limits.ts";
+import { clientLimits } from "../../model/client-limits.ts";
 import {
   bool,
   compile,
@@ -64,7 +64,7 @@ export const sharedLayouts = {
   inspect: { id: varint, round: varint },
   inspected: { round: varint, hasNoEffect: bool },
   time: { time: varint },
-  credentials: { token: text(limits.helloFrameBytesMax) },
+  credentials: { token: text(clientLimits.helloFrameBytesMax) },
   renew: {},
   table: tableFields,
   watch: watchFields,

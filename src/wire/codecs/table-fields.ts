@@ -16,7 +16,7 @@ import {
   type FieldsOf,
 } from "./field.ts";
 import { errorCodes } from "../../model/error.ts";
-import { limits } from "../../model/limits.ts";
+import { clientLimits } from "../../model/client-limits.ts";
 import { keyBytesMax } from "./call-codec.ts";
 import { addressBytesMax, nodeIdBytesMax } from "./greeting-fields.ts";
 import type {
@@ -45,7 +45,7 @@ const versionBytesMax = 16 * 1024;
 /** The wire limit for a principal's id, enough for 256 characters. */
 const principalBytesMax = 1_024;
 
-const operation = text(limits.nameLengthMax * 3);
+const operation = text(clientLimits.nameLengthMax * 3);
 const version = text(versionBytesMax);
 
 type Member = TableMessage["members"][number];
