@@ -4,10 +4,11 @@
  */
 import { Misfit, outputOf } from "../definition/checks/value-schema.ts";
 import type { Kind, MapKind } from "../definition/kinds.ts";
+import { isPlainObject } from "../model/any-realm.ts";
 import { DataError } from "../model/data-error.ts";
 import { shortened } from "../model/shown.ts";
 import type { Value } from "../model/value.ts";
-import { recordOf } from "./crdt/plain-node.ts";
+import { recordOf, type RecordFields } from "./crdt/plain-node.ts";
 import { showValue } from "./crdt/stored-value.ts";
 import type { Path } from "./operation.ts";
 import { decodeRowKey } from "./tables/row-key.ts";
@@ -41,19 +42,32 @@ export function writtenWithSchema(site: Site, value: Value, key?: string): Value
 
 /**
  * Returns the output of a site's schema for a stored value.
- * @param isLenient whether a value that the schema rejects is returned as it is
+ * @param isMigrating whether all that is stored must stay visible, even if the schema rejects or drops it
  * @throws DataError `handler_error` if the schema rejects the value
  */
 export function readWithSchema(
   site: Site,
   stored: Value,
   key: string | undefined,
-  isLenient: boolean,
+  isMigrating: boolean,
 ): Value {
   const output = outputOf(site.kind.schema!, stored);
-  if (!(output instanceof Misfit)) return output;
-  if (isLenient) return stored;
-  throw misfitError("read", site, key, output);
+  if (isMigrating) return output instanceof Misfit ? stored : withDefaults(stored, output);
+  if (output instanceof Misfit) throw misfitError("read", site, key, output);
+  return output;
+}
+
+/** Adds to a stored value the columns that only its schema's output has, at any depth. */
+function withDefaults(stored: Value, output: Value | undefined): Value {
+  if (stored === output) return stored;
+  if (Array.isArray(stored) && Array.isArray(output) && stored.length === output.length)
+    return stored.map((item: Value, index) => withDefaults(item, output[index] as Value));
+  if (!isPlainObject(stored) || !isPlainObject(output)) return stored;
+  const defaults = new Map(Object.entries(output as RecordFields));
+  const kept = Object.entries(stored as RecordFields).map(
+    ([name, value]) => [name, withDefaults(value, defaults.get(name))] as const,
+  );
+  return recordOf([...defaults, ...kept]);
 }
 
 /**
@@ -65,20 +79,20 @@ export function withSchemas(
   plain: Value,
   {
     key,
-    isLenient = false,
-  }: { readonly key?: string | undefined; readonly isLenient?: boolean } = {},
+    isMigrating = false,
+  }: { readonly key?: string | undefined; readonly isMigrating?: boolean } = {},
 ): Value {
   const { entityName, kind, path } = site;
   if (kind.kind === "table" || !hasSchema(kind)) return plain;
   if (key === undefined && (kind.kind === "map" || kind.kind === "value-map")) {
     const entries = Object.entries(plain as Readonly<Record<string, Value>>);
     return recordOf(
-      entries.map(([each, value]) => [each, withSchemas(site, value, { key: each, isLenient })]),
+      entries.map(([each, value]) => [each, withSchemas(site, value, { key: each, isMigrating })]),
     );
   }
-  if (kind.kind !== "map") return showValue(readWithSchema(site, plain, key, isLenient));
+  if (kind.kind !== "map") return showValue(readWithSchema(site, plain, key, isMigrating));
   const entry = { entityName, kind: innerOf(kind), path: [...path, key!] };
-  return withSchemas(entry, plain, { isLenient });
+  return withSchemas(entry, plain, { isMigrating });
 }
 
 /** The kind of a map's entries. */

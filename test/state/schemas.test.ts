@@ -200,6 +200,35 @@ test("migrate reads what fits with its defaults, and the rest as it is stored", 
   assert.deepEqual([...seen], ['{"up":4,"note":"none"}']);
 });
 
+test("migrate can rename a column in steps, although the schema drops the old ones", async (t) => {
+  const key = await keyWith(t, plain, 3);
+  const paths = ["days", "hosts", "last", "cells"].map((name) => fields[name]!);
+  await key.run((state) => paths.forEach(([, write]) => write(state, { up: 0, minutes: 2 })));
+  const migrate = (state: any, from: number) => {
+    for (const [, write, read] of paths) {
+      const row = (): any => read!(state);
+      if (from < 2) write(state, { seconds: row().minutes * 60 });
+      if (from < 3) write(state, { up: row().seconds * 1_000, unknown: 1 });
+    }
+  };
+  await key.deploy(checkedWith(), { version: 3, migrate });
+  await key.run((state) => state.settings.update({ up: 1 }));
+  await key.deploy(plain);
+  for (const [, , read] of paths)
+    assert.deepEqual(await key.ask(read!), { up: 120_000, note: "none" });
+});
+
+test("migrate fails if it leaves a value that it wrote unfit", async (t) => {
+  const key = await keyWith(t, plain, 3);
+  await key.run(writeAll({ up: 3 }));
+  let work: Work;
+  await key.deploy(checkedWith(), { version: 2, migrate: (state: unknown) => void work(state) });
+  for (const [name, [, write]] of Object.entries(fields)) {
+    work = (state) => write(state, { up: "three" });
+    await assert.rejects(key.run(Boolean), new RegExp(`does not fit the schema of ${name};`));
+  }
+});
+
 test("update writes only its fields, so a merge can break a rule, and another update mends it", async (t) => {
   const Span = z
     .object({ from: z.number().default(0), to: z.number().default(10) })

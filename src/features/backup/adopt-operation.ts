@@ -51,7 +51,7 @@ export interface AdoptInput {
   /** Whether any visible state counts as a later change, however old it is. */
   readonly isOnlyIfEmpty?: boolean;
   /** Whether a state without unique values is known to have none. */
-  readonly isUnedited?: boolean | undefined;
+  readonly isUnedited?: boolean;
   readonly load?: LoadStep;
 }
 

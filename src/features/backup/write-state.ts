@@ -150,7 +150,7 @@ export async function writeState(
     return "same";
   requireFormat(writing, key.state, isDryRun);
   const before = replaceBefore * hybridTicksPerMs;
-  const how = { before, isOneOfMany, isDryRun, isUnedited, warn };
+  const how = { before, isOneOfMany, isDryRun, isUnedited: isUnedited === true, warn };
   const adoption = await adopt(writing, name, key, how);
   if (adoption === "written") key.warnings?.forEach((message) => warn?.(message));
   return adoption;

@@ -50,6 +50,7 @@ export function migrate(
         result.then(undefined, noop);
         throw refused("state", notAtOnce);
       }
+      apart.checkMigrated();
       return { values: apart.plainOfUsed(), migration: apart.endMigration(version) };
     } finally {
       apart.revoke();

@@ -1,10 +1,12 @@
 /** Implements the `ctx` members with which a handler manages its entity's timers. */
+import { sameValue } from "../../codec/same-value.ts";
 import { operationNotFound } from "../../definition/calling/handle.ts";
 import {
   checkTimerId,
   dueOf,
   graceOf,
   repetitionOptions,
+  type Calendar,
   type CalendarOptions,
   type PresenceOptions,
   type ScheduleOptions,
@@ -80,8 +82,25 @@ function schedule(turn: Turn, services: Scheduling, request: ScheduleRequest): s
   const { id = drawId(turn, services, `timer ${handler}`, isTaken) } = when;
   checkTimerId(id);
   const input = inputOf(request.input, values);
-  if (typeof due.every === "object") requireCalendars(turn, services);
-  return set(turn, { id, operation: handler, input, ...due });
+  const timer = { id, operation: handler, input, ...due };
+  if (typeof due.every !== "object") return set(turn, timer);
+  requireCalendars(turn, services);
+  return setByCalendar(turn, timer, due.every);
+}
+
+/**
+ * Sets a calendar timer. If it replaces one with the same calendar, it keeps that one's next time,
+ * which may be due already and must not be skipped.
+ */
+function setByCalendar(turn: Turn, timer: TimerSetting, calendar: Calendar): string {
+  const pending = turn.draft!.timers.get(timer.id);
+  if (pending === undefined || !sameValue(calendar, pending.every)) return set(turn, timer);
+  const isSame =
+    pending.operation === timer.operation &&
+    sameValue(pending.input, timer.input) &&
+    (pending.principal ?? "") === turn.request.metadata.principal;
+  // A timer that stays is still the same work, so a run that was interrupted repeats no calls.
+  return isSame ? timer.id : set(turn, { ...timer, at: pending.at });
 }
 
 /** Refuses a calendar timer while nodes that cannot run it may be members, and tells the caller why. */

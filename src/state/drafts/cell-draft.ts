@@ -9,7 +9,6 @@ import type { Value } from "../../model/value.ts";
 import { seenInCell, type CellEntry } from "../crdt/cell-entry.ts";
 import { copyOf } from "../../model/copy-value.ts";
 import { asCell } from "../crdt/dict-node.ts";
-import { writtenWithSchema } from "../schemas.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { OperationList } from "./operation-list.ts";
@@ -45,6 +44,10 @@ export class CellDraft implements DraftNode {
     this.#valueBytes = ofValue;
     this.#written = value;
     this.#seen = seenInCell(this.#committed(), scope.writer);
+  }
+
+  rewrite(): void {
+    if (this.#written !== undefined) this.write(this.place.written(this.#written));
   }
 
   reset(): void {
@@ -112,7 +115,7 @@ export class RegisterHandle implements Register<Value> {
     if (losesArguments(value, extra))
       throw tooManyArguments(label, "a register holds one value: for keys, use crdt.map()");
     const stored = storeValue(value, label);
-    this.#draft.write(writtenWithSchema(this.#draft.place, stored));
+    this.#draft.write(this.#draft.place.written(stored));
     scope.copies?.noteWrite?.(path, value, stored);
   }
 

@@ -10,7 +10,7 @@ import { unpairedSurrogateAt } from "../../model/names.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
 import { utf8Length } from "../../codec/utf8.ts";
-import { readWithSchema, withSchemas } from "../schemas.ts";
+import { readWithSchema, withSchemas, writtenWithSchema } from "../schemas.ts";
 import { Copies, type CopyTracker } from "./copies.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import type { Path } from "../operation.ts";
@@ -27,6 +27,8 @@ export interface DraftNode {
   reset(): void;
   /** Appends this node's changes to `operations`. `sequence` is the number of the new commit. */
   collect(operations: OperationList, sequence: number): void;
+  /** Writes each changed value again, now through the field's schema. */
+  rewrite?(): void;
   /** The plain value, this turn's changes included. */
   plain(): Value | undefined;
   /** The object through which user code accesses this node, such as a `Counter`. */
@@ -75,8 +77,8 @@ export class Place {
    */
   read(stored: Value, key?: string): Value {
     const { kind, scope } = this;
-    if (kind.schema === undefined || scope.reading === "stored") return stored;
-    return readWithSchema(this, stored, key, scope.reading === "lenient");
+    if (kind.schema === undefined || scope.schemas === "stored") return stored;
+    return readWithSchema(this, stored, key, scope.schemas === "migrating");
   }
 
   /** Like `read`, but returns the same object while the value stays, as `Copies` requires. */
@@ -91,9 +93,17 @@ export class Place {
 
   /** Like `read`, for the plain value of all that is here, or of the map's entry at `key`. */
   readAll<T extends Value | undefined>(plain: T, key?: string): T {
-    const { reading } = this.scope;
-    if (plain === undefined || reading === "stored") return plain;
-    return withSchemas(this, plain, { key, isLenient: reading === "lenient" }) as T;
+    const { schemas } = this.scope;
+    if (plain === undefined || schemas === "stored") return plain;
+    return withSchemas(this, plain, { key, isMigrating: schemas === "migrating" }) as T;
+  }
+
+  /**
+   * Returns what to store for a value that user code writes.
+   * @throws DataError `invalid_argument` if the field's schema rejects the value
+   */
+  written(value: Value, key?: string): Value {
+    return this.scope.schemas === "migrating" ? value : writtenWithSchema(this, value, key);
   }
 
   /** The name of the entity, for error messages. */

@@ -10,7 +10,6 @@ import { entryGrowth } from "./cell-draft.ts";
 import { seenInCell, winner } from "../crdt/cell-entry.ts";
 import { copyOf } from "../../model/copy-value.ts";
 import { asCell, asDict, type DictNode, type StateNode } from "../crdt/dict-node.ts";
-import { writtenWithSchema } from "../schemas.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
@@ -129,6 +128,15 @@ export class ElementsDraft implements DraftNode {
     this.place.scope.noteRemoval(this.place.path);
     this.#cleared ??= removalAt(this.place.scope, this.place.path, this.place.committed());
     this.#dropChanges();
+  }
+
+  rewrite(): void {
+    const changes = [...(this.#changes ?? [])].flatMap(([key, { value }]) =>
+      value === undefined ? [] : [[key, value] as const],
+    );
+    if (this.place.kind.kind !== "record")
+      for (const [key, value] of changes) this.write(key, this.place.written(value, key));
+    else if (changes.length > 0) new RecordHandle(this, true).update(recordOf(changes));
   }
 
   reset(): void {
@@ -291,7 +299,7 @@ export class ValueMapHandle implements ValueMap<Value> {
     scope.checkWritable(this.#isWritable);
     this.#draft.place.checkKey(key);
     const stored = storeValue(value, `${label}.${key}`);
-    this.#draft.write(key, writtenWithSchema(this.#draft.place, stored, key));
+    this.#draft.write(key, this.#draft.place.written(stored, key));
     scope.copies?.noteWrite?.([...path, key], value, stored);
   }
 

@@ -118,6 +118,10 @@ export class MapDraft implements DraftNode, Container {
     for (const child of this.#children?.values() ?? []) child.reset();
   }
 
+  rewrite(): void {
+    for (const child of this.#children?.values() ?? []) child.rewrite?.();
+  }
+
   reset(): void {
     this.#cleared = undefined;
     this.#removals = undefined;

@@ -10,7 +10,6 @@ import type { Value } from "../../model/value.ts";
 import { initialFields, type RecordFields } from "../crdt/plain-node.ts";
 import { storeValue } from "../crdt/stored-value.ts";
 import { copyOf } from "../../model/copy-value.ts";
-import { writtenWithSchema } from "../schemas.ts";
 import type { Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 
@@ -79,7 +78,7 @@ export class RecordHandle implements RecordOf<RecordFields> {
   #withSchema(changes: RecordFields): RecordFields {
     const { place } = this.#draft;
     if (place.kind.schema === undefined) return changes;
-    const output = writtenWithSchema(place, { ...this.#draft.storedFields(), ...changes });
+    const output = place.written({ ...this.#draft.storedFields(), ...changes });
     return { ...changes, ...(output as RecordFields) };
   }
 

@@ -31,10 +31,10 @@ export class Scope {
   code: Code | undefined = undefined;
   handler: string | undefined = undefined;
   /**
-   * How a value is read if its field has a schema. `migrate` is `lenient`: it gets a value that the
-   * schema rejects as it is stored. An operator reads every value as it is `stored`.
+   * How the schemas of fields apply. `migrate` may meet and write older forms, so it sees all that is
+   * stored, and its writes are checked when it ends. An operator reads values as they are `stored`.
    */
-  reading: "checked" | "lenient" | "stored" = "checked";
+  schemas: "checked" | "migrating" | "stored" = "checked";
   /** The size of this turn's changes to tables; made when first needed. */
   tableBudgetIfAny: TableBudget | undefined;
   /** Describes the first bound on a table in this turn that had the wrong type. */

@@ -27,7 +27,6 @@ import {
 } from "../tables/row-range.ts";
 import { TableNode } from "../tables/table-node.ts";
 import { copyOf } from "../../model/copy-value.ts";
-import { writtenWithSchema } from "../schemas.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { OperationList } from "./operation-list.ts";
@@ -148,6 +147,11 @@ export class TableDraft implements DraftNode {
     const cleared = this.#cleared ?? removalAt(scope, path, this.place.committed());
     this.reset();
     this.#cleared = cleared;
+  }
+
+  rewrite(): void {
+    for (const [key, { value }] of this.#changes ?? [])
+      if (value !== undefined) this.change(key, this.place.written(value, key));
   }
 
   reset(): void {
@@ -318,7 +322,7 @@ export class TableHandle implements Table<Value> {
       throw tableRefusal(this.#name, "set takes a row key and a value; write set([a, b], value)");
     const draft = this.#writable();
     const [row, stored] = [encodeRowKey(key, this.#name), storeValue(value, this.#name)];
-    draft.change(row, writtenWithSchema(draft.place, stored, row));
+    draft.change(row, draft.place.written(stored, row));
     draft.place.scope.copies?.noteWrite?.([...draft.place.path, row], value, stored);
   }
 

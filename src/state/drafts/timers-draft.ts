@@ -62,7 +62,7 @@ export class TimersDraft {
    */
   set(timer: TimerSetting): void {
     this.#scope.checkReadable();
-    const before = this.#get(timer.id);
+    const before = this.get(timer.id);
     const growth = timer.input.length - (before?.input.length ?? 0);
     const used = this.#used ?? this.#count();
     const inputBytes = used.inputBytes + growth;
@@ -130,7 +130,7 @@ export class TimersDraft {
     this.#elements.write(timer.id, timerValue(timer));
   }
 
-  #get(id: string): TimerSetting | undefined {
+  get(id: string): TimerSetting | undefined {
     const value = this.#elements.get(id);
     return value === undefined ? undefined : readTimer(id, value);
   }

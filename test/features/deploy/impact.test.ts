@@ -312,7 +312,12 @@ test("a check finds the stored values that a schema rejects, also deep in a tabl
     t.mock.method(clock, "now", () => now() + rowCount * 0.15);
   }
   const slow = z.preprocess((row) => (rowCount++, row), z.string());
-  const impact = await stage.check({ item: withRows(slow) });
+  const seen = new Set<number>();
+  const impact = await stage.check({ item: withRows(slow) }, () => void seen.add(rowCount));
+  assert.ok(
+    [...seen].some((count) => count > 0 && count < 10_000),
+    "a turn ends within the table",
+  );
   assert.deepEqual(countsOf(impact), { "item misfit euros": 2, "item misfit rows": 1 });
   assert.equal(rowCount, 10_000);
   assert.ok(hasFailures(impact[0]!) && impact[0]!.isComplete && impact[0]!.keyCount === 31);

@@ -12,6 +12,7 @@ import { openBank, type Bank } from "../bucket/bank.ts";
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;
 
+const gate = { opened: Promise.resolve() };
 const team = defineFunction.with({ strict: true })({
   state: { sent: crdt.list<string>() },
   handlers: {
@@ -20,6 +21,10 @@ const team = defineFunction.with({ strict: true })({
         id: "t",
         ...when,
       } as CalendarOptions),
+    async planSlowly(ctx, cron: string) {
+      await gate.opened;
+      ctx.schedule("report", { id: "t", cron });
+    },
     stop: (ctx) => ctx.cancelTimer("t"),
     cancelTask: (ctx) => ctx.cancelTask("none"),
     report(ctx) {
@@ -65,6 +70,18 @@ for (const [change, from, times] of [
     assert.deepEqual([await red.sent(), await red.timers()], [times, []]);
   });
 }
+
+test("a calendar timer that is set again while it is due still fires", async () => {
+  const bank = await openBank({}, functions);
+  const { time } = bank;
+  await bank.start(["a"]);
+  await time.settled(teamOf(bank).plan({ cron: "1 * * * *" }));
+  await time.sleep(minuteMs - 5_000 - time.now);
+  gate.opened = time.sleep(10_000);
+  await Promise.all([teamOf(bank).planSlowly("1 * * * *"), gate.opened]);
+  await time.sleep(5_000);
+  assert.deepEqual(await time.settled(teamOf(bank).sent()), ["01-01T00:01"]);
+});
 
 test("cancelTask finds nothing in a function without tasks", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 1, partitions: 4 });

@@ -18,7 +18,7 @@ export class Outsiders {
   get problem(): string {
     const nodes = [...this.#answers].flatMap(([node, hasIt]) => (hasIt ? [] : node));
     if (nodes.length === 0) return "";
-    return `all nodes need --bucket ${this.#url}, which is missing on ${nodes.join(", ")}`;
+    return `all nodes need --bucket ${this.#url}, which is missing on ${nodes.sort().join(", ")}`;
   }
 
   /** Asks the nodes that have linked since the last call. */

@@ -9,11 +9,14 @@ import type { Entity } from "../../../state/entity.ts";
 import { versionOf } from "../../../state/envelope/code-version.ts";
 import { filledFieldsOf, isFilled } from "../../../state/filled-fields.ts";
 import { Findings } from "./findings.ts";
-import { KeyTrial } from "./key-trial.ts";
+import { KeyTrial, type Paused } from "./key-trial.ts";
 import type { Plan } from "./plan.ts";
 
-/** A partition, and the last of its keys that has been examined, or "". */
-export type Cursor = readonly [partition: PartitionId, after: string];
+/**
+ * A partition, the last of its keys that has been examined or "", and a later key of which only a part
+ * has been. That key is counted already.
+ */
+export type Cursor = readonly [partition: PartitionId, after: string, paused?: Paused];
 
 export interface Assignment {
   readonly plan: Plan;
@@ -42,19 +45,29 @@ export async function examineKeys(
   const untilAt = platform.clock.now() + durationMs;
   const findings = new Findings();
   const trial = next && new KeyTrial(next, plan.retyped ?? [], findings);
-  const left = new Map(cursors);
+  const left = new Map(cursors.map((cursor) => [cursor[0], cursor]));
   let keyCount = 0;
   const isOver = (): boolean => trial?.danger !== undefined || platform.clock.now() >= untilAt;
-  const examine = async ([partition, after]: Cursor): Promise<void> => {
+  const examine = async ([partition, after, earlier]: Cursor): Promise<void> => {
+    const counted = new Set([earlier?.[0]]);
+    const count = (copy: Entity): void => {
+      if (counted.has(keyOf(copy))) return;
+      noteStored(copy, plan, next, findings);
+      keyCount += 1;
+    };
     for await (const copies of batchesOf(runtime, plan, [partition, after])) {
       while (copies.length > 0) {
         if (walkPacer.mustWait()) await walkPacer.wait(plan.functionName);
-        const done = copies.splice(0, trial?.trySome(copies, platform) ?? copies.length);
-        // A key is finished even if time is up, because the next turn would begin it again.
-        if (done.length === 0) continue;
-        for (const copy of done) noteStored(copy, plan, next, findings);
-        keyCount += done.length;
-        left.set(partition, splitEntityName(done.at(-1)!.name).key);
+        const done = copies.splice(0, trial?.trySome(copies, platform, earlier) ?? copies.length);
+        done.forEach(count);
+        if (done.length > 0) after = keyOf(done.at(-1)!);
+        const paused = trial?.paused;
+        left.set(partition, [partition, after]);
+        if (paused !== undefined) {
+          copies.slice(0, 1).forEach(count);
+          counted.add(paused[0]);
+          left.set(partition, [partition, after, paused]);
+        }
         if (isOver()) return;
       }
     }
@@ -67,7 +80,11 @@ export async function examineKeys(
     });
     if (isOver()) break;
   }
-  return { keyCount, findings: findings.list, cursors: [...left], danger: trial?.danger };
+  return { keyCount, findings: findings.list, cursors: [...left.values()], danger: trial?.danger };
+}
+
+function keyOf({ name }: Entity): string {
+  return splitEntityName(name).key;
 }
 
 /** Yields copies of a partition's keys that have state, except those of unfinished imports. */
@@ -103,9 +120,7 @@ function noteStored(
   if (next === undefined) findings.noteTypes(entity, plan.retyped ?? []);
   const version = versionOf(entity);
   if (version < dueVersion)
-    findings.note("outdated", String(dueVersion), () => ({
-      key: splitEntityName(entity.name).key,
-    }));
+    findings.note("outdated", String(dueVersion), () => ({ key: keyOf(entity) }));
   if (version > loweredVersion) findings.note("lowered", String(loweredVersion));
   if (isMigrateChanged === true && version >= next!.code.version)
     findings.note("skipped", String(version));

@@ -24,7 +24,7 @@ import { computeValues } from "../../search/indexed-values.ts";
 import { loadMsMax } from "../load-bundle.ts";
 import { deployedFrameOf } from "../stack-traces.ts";
 import type { Findings } from "./findings.ts";
-import { findMisfits } from "./misfits.ts";
+import { findMisfits, type RowCursor } from "./misfits.ts";
 
 /** A key gets its function's deadline, but at least this long, as it does from the watchdog. */
 const keyMsMin = 5_000;
@@ -38,7 +38,12 @@ const codeNames = {
   misfit: "a schema",
 } satisfies Partial<Record<FindingType, string>>;
 
+/** A key whose trial has got as far as a row of one of its tables. */
+export type Paused = readonly [key: string, at: RowCursor];
+
 export class KeyTrial {
+  /** Set while the trial of a key takes more than one slice of time. */
+  paused: Paused | undefined;
   /** Set once the code had to be interrupted. No more keys are tried then. */
   danger: string | undefined;
   readonly #registered: RegisteredFunction;
@@ -48,8 +53,8 @@ export class KeyTrial {
   readonly #script = new Script("run()");
   #key = "";
   #failure: keyof typeof codeNames = "migrate-failed";
-  /** The trial of the first key in the list, if it has taken more than one slice of time. */
-  #begun: Iterator<undefined, void> | undefined;
+  /** The rest of the paused key's trial. */
+  #begun: Iterator<RowCursor, void> | undefined;
 
   constructor(registered: RegisteredFunction, retyped: readonly TypedPlace[], findings: Findings) {
     this.#registered = registered;
@@ -60,15 +65,17 @@ export class KeyTrial {
   /**
    * Tries copies from the start of a list for one slice of time, and returns how many are done,
    * which may be none. They share one time limit, because each limit starts a thread.
+   * @param earlier the key at which an earlier turn has stopped, if any
    */
-  trySome(copies: readonly Entity[], { clock }: Runtime["platform"]): number {
+  trySome(copies: readonly Entity[], { clock }: Runtime["platform"], earlier?: Paused): number {
     const timeout = Math.min(Math.max(keyMsMin, this.#registered.settings.deadlineMs), loadMsMax);
     const untilAt = clock.now() + sliceMs;
     let count = 0;
     this.#context["run"] = (): void => {
       do {
-        this.#begun ??= this.#try(copies[count]!);
-        if (this.#begun.next().done === true) [this.#begun, count] = [undefined, count + 1];
+        const step = (this.#begun ??= this.#try(copies[count]!, earlier)).next();
+        this.paused = step.done === true ? undefined : [this.#key, step.value];
+        if (step.done === true) [this.#begun, count] = [undefined, count + 1];
       } while (count < copies.length && clock.now() < untilAt);
     };
     try {
@@ -82,24 +89,31 @@ export class KeyTrial {
     return count;
   }
 
-  *#try(copy: Entity): Generator<undefined, void> {
+  *#try(copy: Entity, earlier: Paused | undefined): Generator<RowCursor, void> {
     this.#key = splitEntityName(copy.name).key;
+    const from = earlier?.[0] === this.#key ? earlier[1] : undefined;
     try {
       this.#failure = "migrate-failed";
-      const migrated = this.#migrated(copy);
-      this.#findings.noteTypes(migrated, this.#retyped);
-      this.#failure = "index-failed";
-      const { reason, error, unindexed = [] } = computeValues(migrated, this.#registered);
-      if (reason !== undefined) this.#failed(error);
-      for (const name of unindexed)
-        this.#findings.note("unindexed", name, () => ({ key: this.#key }));
+      const migrated = from
+        ? (tryMigration(copy, this.#registered)?.migrated ?? copy)
+        : this.#migratedAndIndexed(copy);
       this.#failure = "misfit";
-      yield* findMisfits(migrated, this.#registered.shape, (field, { message }) =>
-        this.#note(field, message),
-      );
+      const report = (field: string, { message }: Error): void => this.#note(field, message);
+      yield* findMisfits(migrated, this.#registered.shape, report, from);
     } catch (error) {
       this.#failed(error);
     }
+  }
+
+  #migratedAndIndexed(copy: Entity): Entity {
+    const migrated = this.#migrated(copy);
+    this.#findings.noteTypes(migrated, this.#retyped);
+    this.#failure = "index-failed";
+    const { reason, error, unindexed = [] } = computeValues(migrated, this.#registered);
+    if (reason !== undefined) this.#failed(error);
+    for (const name of unindexed)
+      this.#findings.note("unindexed", name, () => ({ key: this.#key }));
+    return migrated;
   }
 
   #migrated(entity: Entity): Entity {

@@ -11,6 +11,9 @@ import { rowsOf } from "../../../state/whole-tables.ts";
 /** A search can be paused after this many rows. */
 const stepRowCount = 64;
 
+/** Where a search goes on: a table's name, and the encoded key of the next row. */
+export type RowCursor = readonly [field: string, row: string];
+
 /**
  * Reads all values of an entity that have a schema, and reports the first that fails in each field.
  * It yields between steps, because a table may have millions of rows.
@@ -19,12 +22,14 @@ export function* findMisfits(
   entity: Entity,
   shape: Shape,
   report: (field: string, error: DataError) => void,
-): Generator<undefined, void> {
-  for (const field of stateShape(shape).fields) {
-    if (!hasSchema(field.kind)) continue;
+  [firstField, firstRow]: RowCursor = ["", ""],
+): Generator<RowCursor, void> {
+  const { fields } = stateShape(shape);
+  const skipped = Math.max(0, Object.keys(shape).indexOf(firstField));
+  for (const field of fields.slice(skipped).filter(({ kind }) => hasSchema(kind))) {
     try {
-      if (field.kind.kind === "table") yield* readRows(entity, field);
-      else watchedOf(entity, shape, field.name);
+      if (field.kind.kind !== "table") watchedOf(entity, shape, field.name);
+      else yield* readRows(entity, field, field.name === firstField ? firstRow : "");
     } catch (error) {
       if (!DataError.is(error)) throw error;
       report(field.name, error);
@@ -32,12 +37,12 @@ export function* findMisfits(
   }
 }
 
-function* readRows({ name, contents }: Entity, { kind, path }: FieldShape) {
-  const table = asTable(contents.get(path[0]!));
-  const site = { entityName: name, kind, path };
+function* readRows(entity: Entity, { name, kind, path }: FieldShape, from: string) {
+  const table = asTable(entity.contents.get(path[0]!));
+  const site = { entityName: entity.name, kind, path };
   let count = 0;
-  for (const [key, value] of table === undefined ? [] : rowsOf(table)) {
+  for (const [key, value] of table === undefined ? [] : rowsOf(table, from)) {
+    if (++count % stepRowCount === 0) yield [name, key] as const;
     readWithSchema(site, value, key, false);
-    if (++count % stepRowCount === 0) yield;
   }
 }

@@ -92,6 +92,8 @@ class FunctionSurvey {
   readonly #findings = new Findings();
   #cursors: readonly Cursor[];
   #keyCount = 0;
+  /** The number of answers that have moved a cursor. */
+  #stepCount = 0;
   #danger: string | undefined;
 
   constructor(runtime: Runtime, plan: Plan, effort: Effort) {
@@ -125,15 +127,14 @@ class FunctionSurvey {
     const beganAt = platform.clock.now();
     for (let idleMs = 0; nodes.length > 0 && idleMs <= patienceMs;) {
       if (idleMs > 0) await pause(scheduler, retryMs);
-      const [keyCount, cursorCount] = [this.#keyCount, this.#cursors.length];
+      const stepCount = this.#stepCount;
       for (const node of nodes) {
         yield await this.#ask(node);
         const limitMs = this.#keyCount < sampleKeysMin ? mostMs : usualMs;
         if (platform.clock.now() - beganAt >= limitMs) return;
         if (this.#cursors.length === 0 || this.#danger !== undefined) return;
       }
-      const isIdle = keyCount === this.#keyCount && cursorCount === this.#cursors.length;
-      idleMs = isIdle ? idleMs + retryMs : 0;
+      idleMs = stepCount === this.#stepCount ? idleMs + retryMs : 0;
     }
   }
 
@@ -152,6 +153,7 @@ class FunctionSurvey {
     });
     if (answer === null) return 0;
     for (const finding of answer.findings) this.#findings.add(finding);
+    if (JSON.stringify(answer.cursors) !== JSON.stringify(cursors)) this.#stepCount += 1;
     this.#cursors = [...others, ...answer.cursors];
     this.#keyCount += answer.keyCount;
     this.#danger = answer.danger;
