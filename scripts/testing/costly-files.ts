@@ -29,7 +29,7 @@ const namesByFolder = {
   "features/events": ["stuck-followers"],
   "features/expiry": ["circles", "cluster"],
   "features/failed-sends": ["bad-release"],
-  "features/lost-partitions": ["other-halves"],
+  "features/lost-partitions": ["no-room", "other-halves"],
   "features/memory": ["backlog"],
   "features/migration": ["once", "splits", "versions"],
   "features/quarantine": ["cluster", "watchdog"],

@@ -1,6 +1,12 @@
 /** What `forget` has done about the partitions that have lost all their owners, and its words. */
 import { counted } from "./wording.ts";
 
+/** A number of sends and events, and the functions that get them. */
+export interface Deliveries {
+  readonly count: number;
+  readonly functions: readonly string[];
+}
+
 export interface Recovery {
   /** The number of partitions that have begun anew. */
   readonly refoundedCount: number;
@@ -9,8 +15,10 @@ export interface Recovery {
   readonly keyCount: number;
   /** The number of sends and events that may have arrived before, and are now listed as failed sends. */
   readonly doubtfulSendCount: number;
-  /** The sends and events between loaded keys, whose handlers may have run before, and the functions that get them. */
-  readonly repeated?: { readonly count: number; readonly functions: readonly string[] };
+  /** The sends and events that may have arrived before too, but found no room there, and are delivered. */
+  readonly overflow?: Deliveries;
+  /** The sends and events between loaded keys, whose handlers may have run before. */
+  readonly repeated?: Deliveries;
   /** The number of unique values that two keys now have, and descriptions of the first few. */
   readonly duplicateCount: number;
   readonly duplicates: readonly string[];
@@ -63,6 +71,10 @@ function lossesOf(recovery: Recovery): string[] {
   if (doubtfulSendCount > 0)
     lines.push(
       `${counted(doubtfulSendCount, "send")} may have arrived already: see latticework failed.`,
+    );
+  if (recovery.overflow !== undefined)
+    lines.push(
+      `Some sends and events that may have arrived already found no room among the failed sends. They are delivered, and may arrive twice: ${recovery.overflow.count}, on keys of ${recovery.overflow.functions.join(", ")}. Check those keys.`,
     );
   if (duplicateCount > 0)
     lines.push(

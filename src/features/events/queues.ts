@@ -6,6 +6,7 @@
  * Consecutive numbers are stored as a run, and runs in pages, so a change rewrites one small page.
  */
 import type { EntityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
 import type { Feed } from "../../state/envelope/feed.ts";
 import { tables } from "./messages.ts";
 
@@ -37,6 +38,12 @@ export class Queues {
 
   get isFull(): boolean {
     return this.#feed.sizeOf(this.#pages) * runsPerPage >= queuedRunsMax;
+  }
+
+  /** Whether one more event fits into a key's queue without pushing others out of the feed. */
+  hasRoomFor(target: EntityName, via: string): boolean {
+    const bytes = this.#feed.totalBytes + pageBytes(target, [[via, 0, 1]]);
+    return !this.isFull && bytes <= limits.feedBytesMax;
   }
 
   /** The keys that have events in their queue, or have yet to be told that they missed some. */

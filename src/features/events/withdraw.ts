@@ -1,14 +1,22 @@
 /** Takes undelivered events out of the feed of a key that was loaded from an earlier instant. */
-import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import { Feed } from "../../state/envelope/feed.ts";
+import { Feed, type StoredEvent } from "../../state/envelope/feed.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import { tables, type Enrolment } from "./messages.ts";
 import { Queues } from "./queues.ts";
-import { gapWith, routesOf, type Route, type RouteServices } from "./routes.ts";
+import { gapWith, routesOf, type Recipient, type Route, type RouteServices } from "./routes.ts";
+
+type Services = RouteServices & Pick<Runtime, "addresses">;
+
+export interface Choices {
+  /** Whether a call stays to be delivered. It must answer alike for all calls to one key. */
+  readonly isDue: (call: SendRequest) => boolean;
+  /** Whether there is room for a call outside the feed. If so, that call is withdrawn. */
+  readonly takes: (call: SendRequest) => boolean;
+}
 
 /** The most deliveries that one commit looks at. A commit has room for that many sends. */
 const stepsPerCommit = 512;
@@ -17,24 +25,40 @@ export function hasBacklog({ feedIfAny }: Entity): boolean {
   return feedIfAny !== undefined && !new Feed(feedIfAny).isIdle;
 }
 
-/** Counts the events that a withdrawal has left to be delivered, for each key that gets any. */
-export function* countQueued({ feedIfAny }: Entity): Generator<readonly [EntityName, number]> {
+/**
+ * Yields the calls that a withdrawal has left to be delivered. The first call of a key's queue stands
+ * for the whole queue, and comes with its length.
+ */
+export function* callsLeft(
+  { name, feedIfAny }: Entity,
+  services: Services,
+): Generator<readonly [call: SendRequest, count: number]> {
   const feed = new Feed(feedIfAny);
-  for (const follower of feed.cursors.keys()) {
-    const queues = new Queues(feed, follower);
-    for (const target of queues.targets())
-      yield [target, queues.lagOf(target) - queues.missedBy(target)];
+  for (const route of routesOf(services.addresses.ofName(name), services)) {
+    const queues = new Queues(feed, route.follower);
+    for (const target of queues.targets()) {
+      const run = queues.peek(target);
+      if (run === undefined) continue;
+      const [via, number] = run;
+      const call = route.call({ target, via }, feed.event(number)!, number);
+      yield [call, queues.lagOf(target) - queues.missedBy(target)];
+    }
+    if (!passesEvents(feed, route)) continue;
+    let { next, after } = feed.cursors.get(route.follower)!;
+    for (let gap = gapFor(feed, route); next < feed.next; gap = undefined) {
+      const event = gap ?? feed.event(next)!;
+      for (const [, recipient] of recipientsAfter(after, route.recipients(feed, event, next)))
+        yield [route.call(recipient, event, next), 1];
+      [next, after] = [Math.max(next + 1, feed.first), ""];
+    }
   }
 }
 
-/**
- * Takes one commit's share of the waiting events out of delivery, and returns their calls in order.
- * @param isDue whether a call stays to be delivered. It must answer alike for all calls to one key.
- */
+/** Takes one commit's share of the waiting events out of delivery, and returns their calls in order. */
 export function withdrawBacklog(
   draft: Draft,
-  services: RouteServices & Pick<Runtime, "addresses">,
-  isDue: (call: SendRequest) => boolean,
+  services: Services,
+  choices: Choices,
 ): { readonly calls: readonly SendRequest[]; readonly isDone: boolean } {
   const { feed } = draft;
   const routes = routesOf(services.addresses.ofName(draft.entity.name), services);
@@ -43,7 +67,7 @@ export function withdrawBacklog(
     feed.place(draft.hybridTime, limits.emittedBytesMax);
     return { calls: [], isDone: false };
   }
-  const withdrawal = new Withdrawal(feed, isDue);
+  const withdrawal = new Withdrawal(feed, choices);
   const isDone = routes.every((route) => withdrawal.ofQueues(route) && withdrawal.atCursor(route));
   return { calls: withdrawal.calls, isDone };
 }
@@ -52,12 +76,12 @@ export function withdrawBacklog(
 class Withdrawal {
   readonly calls: SendRequest[] = [];
   readonly #feed: Feed;
-  readonly #isDue: (call: SendRequest) => boolean;
+  readonly #choices: Choices;
   #stepsLeft = stepsPerCommit;
 
-  constructor(feed: Feed, isDue: (call: SendRequest) => boolean) {
+  constructor(feed: Feed, choices: Choices) {
     this.#feed = feed;
-    this.#isDue = isDue;
+    this.#choices = choices;
   }
 
   ofQueues(route: Route): boolean {
@@ -69,29 +93,30 @@ class Withdrawal {
         const [via, number] = run;
         const event = this.#feed.event(number);
         const call = event && route.call({ target, via }, event, number);
-        if (call !== undefined && this.#isDue(call)) break;
-        if (this.#stepsLeft-- <= 0) return false;
-        if (call !== undefined) this.calls.push(call);
+        if (call !== undefined && this.#choices.isDue(call)) break;
+        if (this.#stepsLeft <= 0) return false;
+        if (call !== undefined && !this.#withdraw(call)) break;
+        this.#stepsLeft -= 1;
         queues.shift(target);
       }
     }
     return true;
   }
 
-  /** Moves a follower's cursor to the end. The events that are due go into their keys' queues. */
+  /**
+   * Moves a follower's cursor to the end, or to the first call for which there is no room. The events
+   * that are due go into their keys' queues.
+   */
   atCursor(route: Route): boolean {
     const feed = this.#feed;
     const { follower } = route;
-    const cursor = feed.cursors.get(follower);
-    // Quarantine has kept the events back, and the code that finds their recipients must not run.
-    if (cursor === undefined || route.isQuarantined) return true;
-    if (cursor.next < feed.first && feed.get(tables.gaps, follower) === undefined) {
-      // The follower is about to get the state in place of all events.
-      if (route.hearsGaps) return true;
-      feed.move(follower, { next: feed.first, after: "" });
-    }
+    if (!passesEvents(feed, route)) return true;
+    if (hasMissed(feed, route)) feed.move(follower, { next: feed.first, after: "" });
     this.#noteNewRelays(follower);
-    while (feed.cursors.get(follower)!.next < feed.next) if (!this.#takeNext(route)) return false;
+    while (feed.cursors.get(follower)!.next < feed.next) {
+      const outcome = this.#takeNext(route);
+      if (outcome !== "taken") return outcome === "no room";
+    }
     return true;
   }
 
@@ -105,27 +130,60 @@ class Withdrawal {
     }
   }
 
-  #takeNext(route: Route): boolean {
+  #takeNext(route: Route): "taken" | "no room" | "no steps" {
     const feed = this.#feed;
     const { follower } = route;
     const queues = new Queues(feed, follower);
     const { next, after } = feed.cursors.get(follower)!;
-    const gap = feed.get(tables.gaps, follower) as Uint8Array | undefined;
-    const event = gap === undefined ? feed.event(next)! : gapWith(gap);
+    const gap = gapFor(feed, route);
+    const event = gap ?? feed.event(next)!;
     const recipients = route.recipients(feed, event, next);
-    for (const name of [...recipients.keys()].filter((other) => other > after).sort()) {
-      if (this.#stepsLeft-- <= 0) return false;
-      const recipient = recipients.get(name)!;
+    for (const [name, recipient] of recipientsAfter(after, recipients)) {
+      if (this.#stepsLeft <= 0) return "no steps";
+      const { target, via } = recipient;
       const call = route.call(recipient, event, next);
       // A gap event has no number, so no queue can hold it.
-      const stays = gap === undefined && !queues.isFull && this.#isDue(call);
-      if (stays) queues.push(recipient.target, recipient.via, next);
-      else this.calls.push(call);
+      const stays =
+        gap === undefined && this.#choices.isDue(call) && queues.hasRoomFor(target, via);
+      if (stays) queues.push(target, via, next);
+      else if (!this.#withdraw(call)) return "no room";
+      this.#stepsLeft -= 1;
       feed.move(follower, { next, after: name });
     }
     if (gap !== undefined) feed.remove(tables.gaps, follower);
     // The events after a gap event may have been dropped while it waited.
     feed.move(follower, { next: Math.max(next + 1, feed.first), after: "" });
-    return recipients.size > 0 || this.#stepsLeft-- > 0;
+    return recipients.size > 0 || this.#stepsLeft-- > 0 ? "taken" : "no steps";
   }
+
+  #withdraw(call: SendRequest): boolean {
+    if (!this.#choices.takes(call)) return false;
+    this.calls.push(call);
+    return true;
+  }
+}
+
+/** Whether the events behind a follower's cursor are about to be passed on. */
+function passesEvents(feed: Feed, route: Route): boolean {
+  // Quarantine has kept the events back, and the code that finds their recipients must not run.
+  if (!feed.cursors.has(route.follower) || route.isQuarantined) return false;
+  // A follower that hears of gaps is about to get the state in place of all events.
+  return !(route.hearsGaps && hasMissed(feed, route));
+}
+
+/** Whether the event at a follower's cursor has been dropped, and no gap event has taken its place. */
+function hasMissed(feed: Feed, route: Route): boolean {
+  return feed.cursors.get(route.follower)!.next < feed.first && gapFor(feed, route) === undefined;
+}
+
+function gapFor(feed: Feed, { follower }: Route): StoredEvent | undefined {
+  const data = feed.get(tables.gaps, follower) as Uint8Array | undefined;
+  return data && gapWith(data);
+}
+
+function recipientsAfter(
+  after: string,
+  all: ReadonlyMap<string, Recipient>,
+): [string, Recipient][] {
+  return [...all].filter(([name]) => name > after).sort(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -18,6 +18,7 @@ import { fromTheStart, relayFunction, tables } from "../events/messages.ts";
 import { placeOf, restoreEnrolment, restoreMember } from "../events/resubscribe.ts";
 import { askSurvivor, inGroups } from "./ask-survivor.ts";
 import { awaitedRelays, heldRequest, parkDoubtful, type RelayCall } from "./lost-relays.ts";
+import type { Settlement } from "./settlement.ts";
 import type { Staged } from "./staged.ts";
 
 /** Asks a partition's primary for the subscriptions of one function's keys, a page at a time. */
@@ -113,10 +114,9 @@ export class LostFollowers {
   /**
    * Has the staged followers subscribe again, and writes the others into the staged sources and relays.
    * @param cutOffAt the time after which no call can have reached a lost owner
-   * @returns the number of deliveries that it has kept as failed sends
    */
-  async mend(staged: Staged, cutOffAt: HybridTime): Promise<number> {
-    if (this.#functions.length === 0) return 0;
+  async mend(staged: Staged, cutOffAt: HybridTime, settlement: Settlement): Promise<void> {
+    if (this.#functions.length === 0) return;
     for await (const entity of staged.entities()) {
       const follows = followsOf(entity);
       if (follows.length === 0) continue;
@@ -136,10 +136,8 @@ export class LostFollowers {
       }
       this.#waiting.delete(partition);
     }
-    let count = 0;
     for (const [relay, calls] of doubts)
-      count += await parkDoubtful(this.#runtime, staged, relay, calls);
-    return count;
+      await parkDoubtful(this.#runtime, staged, relay, calls, settlement);
   }
 
   /**

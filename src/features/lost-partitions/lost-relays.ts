@@ -8,7 +8,6 @@ import { hybridTimeToMs, type HybridTime } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-import { parkCalls } from "../../runtime/outbox/record-failures.ts";
 import { ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
 import { untoldSendMs } from "../../runtime/turns/retention.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -19,6 +18,7 @@ import { callDigest, okOutcome } from "../../state/envelope/outcome.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import * as messages from "../events/messages.ts";
 import { routesOf } from "../events/routes.ts";
+import type { Settlement } from "./settlement.ts";
 import type { Staged } from "./staged.ts";
 
 /** Asks the primary of a source what it holds for one of its relays. */
@@ -91,49 +91,61 @@ function enrolmentsIn(feed: Feed, follower: string): [string, messages.Enrolment
 
 /**
  * Makes a staged relay remember some calls as if they had arrived, so that it ignores them when they
- * do, and keeps their events as a failed send to each member.
- * @returns the number of those failed sends
+ * do, and keeps their events as a failed send to each member. It lets the calls through for which it has no room.
  */
 export async function parkDoubtful(
   runtime: Runtime,
   staged: Staged,
   relay: EntityName,
   doubtful: readonly RelayCall[],
-): Promise<number> {
+  settlement: Settlement,
+): Promise<void> {
   const error = new LatticeError(
     "unavailable",
     "it was on its way when its owners were lost, and may have arrived: check the target, then retry or discard it",
   );
   const calls = doubtful.toReversed();
-  const deliveries: SendRequest[] = [];
-  let count = 0;
+  const reserve = settlement.roomAt(staged.find(relay));
+  let toPark: SendRequest[] = [];
+  let hasRoom = true;
   await staged.changeInSteps(relay, (draft) => {
-    const call = deliveries.length === 0 ? calls.pop() : undefined;
-    if (call !== undefined) for (const one of absorb(runtime, draft, call)) deliveries.push(one);
-    const some = deliveries.splice(0, parkedAtOnce);
-    if (some.length > 0) parkCalls(draft, some, error);
-    count += some.length;
-    return calls.length + deliveries.length === 0;
+    const call = toPark.length === 0 ? calls.pop() : undefined;
+    if (call !== undefined && isNew(draft, call)) {
+      const deliveries = deliveriesOf(runtime, draft, call);
+      // A record stands for all earlier calls too, so none may follow a call that is let through.
+      hasRoom &&= reserve(deliveries);
+      if (hasRoom) {
+        record(draft, call);
+        toPark = deliveries;
+      } else for (const delivery of deliveries) settlement.overflow.add(delivery);
+    }
+    for (const delivery of toPark.splice(0, parkedAtOnce)) draft.parkUnsent(delivery, error);
+    return calls.length + toPark.length === 0;
   });
-  return count;
 }
 
-/** Records a call at its relay, and returns the calls that its event would become. */
-function absorb(runtime: Runtime, draft: Draft, call: RelayCall): SendRequest[] {
-  const [caller, number, data, principal, trace] = call;
-  const { entity, hybridTime } = draft;
-  const name = { caller, number, path: "" };
-  // A relay that was saved with the record was saved with the event, which is settled like any other.
-  if (entity.dedupe.lookup(caller, name, noneSettled).type !== "new") return [];
+/** A relay that was saved with a call's record was saved with its event, which is settled like any other. */
+function isNew({ entity }: Draft, [caller, number]: RelayCall): boolean {
+  return entity.dedupe.lookup(caller, { number, path: "" }, noneSettled).type === "new";
+}
+
+function record(draft: Draft, [caller, number, data, principal]: RelayCall): void {
   draft.recordNote({
-    ...name,
+    caller,
+    number,
+    path: "",
     ...noneSettled,
-    until: hybridTimeToMs(hybridTime) + untoldSendMs,
+    until: hybridTimeToMs(draft.hybridTime) + untoldSendMs,
     digest: callDigest(messages.relayOperation, data, principal),
     outcome: okOutcome(new Uint8Array(0)),
   });
-  const event = { type: "", data, stamp: hybridTime, principal, trace };
-  const route = routesOf(runtime.addresses.ofName(entity.name), runtime)[0]!;
+}
+
+/** Returns the calls that a call's event would become at its relay. */
+function deliveriesOf(runtime: Runtime, draft: Draft, call: RelayCall): SendRequest[] {
+  const [, , data, principal, trace] = call;
+  const event = { type: "", data, stamp: draft.hybridTime, principal, trace };
+  const route = routesOf(runtime.addresses.ofName(draft.entity.name), runtime)[0]!;
   const recipients = route.recipients(draft.feed, event, 0).values();
   return Array.from(recipients, (recipient) => route.call(recipient, event, 0));
 }

@@ -3,20 +3,20 @@
  * and their targets may have forgotten them, so delivering them again could run them twice.
  */
 import { LatticeError } from "../../model/error.ts";
-import { entityName, splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-import { parkCalls, recordFailures } from "../../runtime/outbox/record-failures.ts";
 import { ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
 import { deliveryWindowMs } from "../../runtime/turns/retention.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import { freedOperation } from "../../state/housekeeping.ts";
 import * as messages from "../events/messages.ts";
-import { countQueued, hasBacklog, withdrawBacklog } from "../events/withdraw.ts";
+import { callsLeft, hasBacklog, withdrawBacklog } from "../events/withdraw.ts";
 import { askSurvivor } from "./ask-survivor.ts";
+import type { Settlement } from "./settlement.ts";
 import type { Staged } from "./staged.ts";
 
 /** Asks the primary of some targets what has become of sends to them. */
@@ -30,17 +30,6 @@ type Send = readonly [target: EntityName, caller: string, number: number, sentAt
 type Arrival = "done" | "due" | "refused" | "unknown";
 /** What each lost partition is loaded from. */
 type Sources = ReadonlyMap<PartitionId, unknown>;
-
-export interface Settlement {
-  /** The number of sends and events that may have arrived, and are kept as failed sends. */
-  unknownCount: number;
-  /**
-   * The number of those that are delivered to loaded keys, and the functions of these keys. Nothing tells whether
-   * their handlers ran after the instant, or what they did to keys that have survived.
-   */
-  repeatedCount: number;
-  readonly repeatedAt: Set<string>;
-}
 
 /** The calls that do no harm if they arrive twice. */
 const repeatable = new Set([
@@ -69,44 +58,44 @@ export function arrivalsOf(runtime: Runtime, sends: readonly Send[]): Arrival[] 
 
 /**
  * Removes the staged sends that have arrived, and keeps the sends and events that may have as
- * failed sends.
+ * failed sends, as far as there is room.
  */
 export async function settleSends(
   runtime: Runtime,
   staged: Staged,
   sources: Sources,
-): Promise<Settlement> {
+  settlement: Settlement,
+): Promise<void> {
   const error = new LatticeError(
     "unavailable",
     "its sender was loaded from the bucket, and it may have arrived before: check the target, then retry or discard it",
   );
-  const { partitions, routes } = runtime;
-  const settlement = { unknownCount: 0, repeatedCount: 0, repeatedAt: new Set<string>() };
+  const { partitions, routes, walkPacer } = runtime;
   // A cluster that goes back to one instant as a whole has nothing to settle.
-  if (sources.size === routes.partitionCount && new Set(sources.values()).size === 1)
-    return settlement;
+  if (sources.size === routes.partitionCount && new Set(sources.values()).size === 1) return;
   const sourceOf = (name: EntityName): unknown => sources.get(partitions.partitionOf(name));
   // A target that is loaded from the same instant has the record if it has the effect.
   const isUndone = (sender: EntityName, call: SendRequest): boolean =>
     !passedOn.has(call.operation) && sourceOf(targetOf(call)) === sourceOf(sender);
-  const noteRepeated = (target: EntityName, count: number): void => {
-    if (count === 0 || sourceOf(target) === undefined || target.startsWith("latticework.")) return;
-    settlement.repeatedCount += count;
-    settlement.repeatedAt.add(splitEntityName(target).functionName);
+  const noteRepeated = (call: SendRequest, count: number): void => {
+    if (sourceOf(targetOf(call)) !== undefined && !call.functionName.startsWith("latticework."))
+      settlement.repeated.add(call, count);
   };
   for await (const entity of staged.entities()) {
     const { name } = entity;
     const entries = entity.outbox.entries.filter(({ operation }) => !repeatable.has(operation));
     if (entries.length === 0 && !hasBacklog(entity)) continue;
     const asked = entries.filter((entry) => !isUndone(name, entry));
-    for (const entry of entries) if (isUndone(name, entry)) noteRepeated(targetOf(entry), 1);
+    for (const entry of entries) if (isUndone(name, entry)) noteRepeated(entry, 1);
     const arrivals = await askTargets(runtime, name, asked, sources);
     const withFate = (fate: Arrival) => asked.filter((entry) => arrivals.get(entry) === fate);
-    const unknown = withFate("unknown").map((entry) => ({ entry, error }));
-    settlement.unknownCount += unknown.length;
+    const reserve = settlement.roomAt(entity);
     staged.change(name, {}, (draft) => {
       draft.confirmSent(withFate("done"));
-      recordFailures(draft, unknown);
+      for (const entry of withFate("unknown")) {
+        if (reserve([entry])) draft.parkSent(entry, error);
+        else settlement.overflow.add(entry);
+      }
     });
     if (!hasBacklog(entity)) continue;
     // An event in a feed has no number that its target could be asked about. But calls arrive in
@@ -115,15 +104,18 @@ export async function settleSends(
     const isDue = (call: SendRequest): boolean =>
       isUndone(name, call) ||
       (lastFates.get(targetOf(call)) === "due" && !runtime.registry.isStateless(call.functionName));
+    const choices = { isDue, takes: (call: SendRequest) => reserve([call]) };
     await staged.changeInSteps(name, (draft) => {
-      const { calls, isDone } = withdrawBacklog(draft, runtime, isDue);
-      parkCalls(draft, calls, error);
-      settlement.unknownCount += calls.length;
+      const { calls, isDone } = withdrawBacklog(draft, runtime, choices);
+      for (const call of calls) draft.parkUnsent(call, error);
       return isDone;
     });
-    for (const [target, count] of countQueued(staged.find(name)!)) noteRepeated(target, count);
+    for (const [call, count] of callsLeft(staged.find(name)!, runtime)) {
+      if (isDue(call)) noteRepeated(call, count);
+      else settlement.overflow.add(call, count);
+      if (walkPacer.mustWait()) await walkPacer.wait("");
+    }
   }
-  return settlement;
 }
 
 function targetOf({ functionName, key }: SendRequest): EntityName {

@@ -13,7 +13,8 @@ import { loadPartitions, withWayOut } from "../bucket/starting/load.ts";
 import { LostClaims } from "./lost-claims.ts";
 import { restoreCode } from "./lost-code.ts";
 import { LostFollowers } from "./lost-followers.ts";
-import { settleSends, type Settlement } from "./lost-sends.ts";
+import { settleSends } from "./lost-sends.ts";
+import { Settlement } from "./settlement.ts";
 import { batchesOf, findSources, type Source } from "./sources.ts";
 import { Staged } from "./staged.ts";
 import { confirmLoss, cutOffTime, survey, type Survey } from "./survey.ts";
@@ -171,15 +172,15 @@ export class Refounder {
     for (const { partitions, source } of batches as Iterable<Batch>) {
       const staged = new Staged(runtime, partitions, epoch, () => this.#checkRunning());
       if (source !== undefined) await loadPartitions(runtime.platform, source, partitions, staged);
-      const sends = source && (await settleSends(runtime, staged, sources!));
+      const settlement = new Settlement();
+      if (source !== undefined) await settleSends(runtime, staged, sources!, settlement);
       const duplicates = await claims.mend(staged);
-      const parkedCount = await followers.mend(staged, cutOffTime(found));
+      await followers.mend(staged, cutOffTime(found), settlement);
       const lostReleases = await restoreCode(runtime, staged);
       staged.open(await confirmLoss(runtime, { partitions, epoch }));
       outcome.lostCount -= partitions.length;
       outcome.refoundedCount += partitions.length;
-      outcome.doubtfulSendCount += parkedCount;
-      if (sends !== undefined) addSettlement(outcome, sends);
+      addSettlement(outcome, settlement);
       if (followers.areIncomplete) outcome.mayLackFollowers = true;
       if (lostReleases.length > 0) outcome.lostReleases = lostReleases;
       outcome.duplicateCount += duplicates.length;
@@ -202,14 +203,12 @@ interface Batch {
   readonly source?: Source;
 }
 
-function addSettlement(outcome: Outcome, sends: Settlement): void {
-  outcome.doubtfulSendCount += sends.unknownCount;
-  if (sends.repeatedCount === 0) return;
-  const { count = 0, functions = [] } = outcome.repeated ?? {};
-  outcome.repeated = {
-    count: count + sends.repeatedCount,
-    functions: [...new Set([...functions, ...sends.repeatedAt])].sort(),
-  };
+function addSettlement(outcome: Outcome, settlement: Settlement): void {
+  outcome.doubtfulSendCount += settlement.parkedCount;
+  for (const field of ["overflow", "repeated"] as const) {
+    const sum = settlement[field].plus(outcome[field]);
+    if (sum !== undefined) outcome[field] = sum;
+  }
 }
 
 function blank(): Outcome {

@@ -43,12 +43,6 @@ export function parkCall(draft: Draft, call: SendRequest, error: LatticeError): 
   return id;
 }
 
-/** Like `parkCall`, for all the calls that one commit parks. */
-export function parkCalls(draft: Draft, calls: readonly SendRequest[], error: LatticeError): void {
-  for (const call of calls) draft.parkUnsent(call, error);
-  makeRoomFor(draft, calls);
-}
-
 function makeRoomFor(draft: Draft, added: readonly SendRequest[], refusalCount = 0): void {
   const { parked, failures } = draft.outbox;
   const evicted = parked.evictedBy(added);

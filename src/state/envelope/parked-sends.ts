@@ -94,7 +94,7 @@ export class ParkedSends {
  * The estimated size of a parked send. The error counts as a fixed amount, so that a send which is
  * redelivered and fails again fits into the room that it left.
  */
-function parkedBytes({ key, input }: SendRequest): number {
+export function parkedBytes({ key, input }: SendRequest): number {
   return 512 + key.length + input.length;
 }
 

@@ -1,9 +1,7 @@
 /** Events that were on their way when their source, relay or recipient was lost. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { relayOperation } from "../../../src/features/events/messages.ts";
-import { Delivery } from "../../../src/runtime/outbox/delivery.ts";
-import { setUpRooms } from "./rooms.ts";
+import { loseRelayAnswers, setUpRooms } from "./rooms.ts";
 import { recoveries } from "./site.ts";
 
 test("events, from the bucket: those that waited in a feed are delivered, unless they may have been", async () => {
@@ -91,20 +89,11 @@ for (const { way, hasBucket } of recoveries)
     const fans = site.untouched("fan").slice(0, 24);
     await site.all(fans.map((key) => site.fan(key).join(room)));
     await site.saveForTheLastTime();
-    // The relays pass the event on, but its source never learns that.
-    const { prototype } = Delivery;
-    const answered = t.mock.method(
-      prototype,
-      "answered",
-      new Proxy(Reflect.get(prototype, "answered"), {
-        apply: (original, delivery: Delivery, input: unknown[]): unknown =>
-          delivery.operation === relayOperation || Reflect.apply(original, delivery, input),
-      }),
-    );
+    const answers = loseRelayAnswers(t);
     await site.all([site.room(room).say(1)]);
     assert.deepEqual(new Set(await site.counts("fan", fans)), new Set([1]));
     site.lose();
-    answered.mock.restore();
+    answers.restore();
     await site.untilDead("d");
     await site.all([site.room(room).say(2)]);
     const said = await site.bringBack();

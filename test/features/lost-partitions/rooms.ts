@@ -1,20 +1,34 @@
 /** Rooms that emit events, on a site that loses partitions. Ledgers are named by them, and fans follow them. */
+import type { TestContext } from "node:test";
 import { committedEntity } from "../../../scripts/simulation/judges/committed-entity.ts";
 import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
-import { relayFunction, tables } from "../../../src/features/events/messages.ts";
+import { relayFunction, relayOperation, tables } from "../../../src/features/events/messages.ts";
+import { Delivery } from "../../../src/runtime/outbox/delivery.ts";
 import { Feed } from "../../../src/state/envelope/feed.ts";
 import { setUp, victims } from "./site.ts";
 
 export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
   /** The keys whose handlers wait. */
   const stuck = new Set<string>();
+  /** The ledgers whose handlers throw. */
+  const broken = new Set<string>();
   const room = defineFunction({
     state: { lines: crdt.counter() },
-    events: { said: event<string>(), sold: event<string>() },
+    events: {
+      said: event<string>(),
+      sold: event<string>(),
+      offered: event<{ to: string[]; text: string }>(),
+    },
     handlers: {
       say(ctx, count: number) {
         for (let at = 0; at < count; at++) ctx.emit("said", "hello");
         ctx.state.lines.add(count);
+      },
+      shout(ctx, sizes: number[]) {
+        for (const bytes of sizes) ctx.emit("said", "x".repeat(bytes));
+      },
+      offer(ctx, { to, bytes }: { to: string[]; bytes: number }) {
+        ctx.emit("offered", { to, text: "x".repeat(bytes) });
       },
       sell(ctx, { to, count }: { to: string; count: number }) {
         for (let at = 0; at < count; at++) ctx.emit("sold", to);
@@ -24,9 +38,13 @@ export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
   const ledger = defineFunction({
     deadlineMs: 300_000,
     state: { count: crdt.counter() },
-    follows: [on(room.events.sold, (key) => key, "book")],
+    follows: [
+      on(room.events.sold, (key) => key, "book"),
+      on(room.events.offered, ({ to }) => to, "book"),
+    ],
     handlers: {
       book: internal(async (ctx) => {
+        if (broken.has(ctx.key)) throw new Error("broken");
         while (stuck.has(ctx.key)) await ctx.sleep(500);
         ctx.state.count.add(1);
       }),
@@ -53,6 +71,7 @@ export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
   return {
     ...site,
     stuck,
+    broken,
     room: (key: string) => site.node("a").get<typeof room>("room", key),
     fan: (key: string) => site.node("a").get<typeof fan>("fan", key),
     /** Runs calls, and waits until their events have gone as far as they can. */
@@ -78,4 +97,17 @@ export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
         .keys(tables.relays("fan"))
         .map((relay) => site.isLost(relayFunction, relay)),
   };
+}
+
+/** Keeps sources from learning that their relays have passed events on, until the returned mock is restored. */
+export function loseRelayAnswers(t: TestContext) {
+  const { prototype } = Delivery;
+  return t.mock.method(
+    prototype,
+    "answered",
+    new Proxy(Reflect.get(prototype, "answered"), {
+      apply: (original, delivery: Delivery, input: unknown[]): unknown =>
+        delivery.operation === relayOperation || Reflect.apply(original, delivery, input),
+    }),
+  ).mock;
 }
