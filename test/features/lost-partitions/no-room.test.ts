@@ -92,8 +92,12 @@ test("sends, from the bucket: a doubtful one pushes no earlier failed send out",
   await site.all([shop.offer({ to: [to], bytes })]);
   await site.saveForTheLastTime();
   site.stuck.clear();
-  // By now the target has forgotten the send.
-  await site.time.sleep(200_000);
+  // A target that stays in use forgets the send.
+  const other = site.room(site.keysOf("room", false)[0]!);
+  for (let round = 0; round < 15; round++) {
+    await site.all([other.sell({ to, count: 1 })]);
+    await site.time.sleep(20_000);
+  }
   const before = site.failed().map(({ id }) => id);
   assert.equal(before.length, broken.length);
   site.lose();
@@ -126,7 +130,6 @@ test("events, begun empty: those that find no room at a lost relay are delivered
   const answers = loseRelayAnswers(t);
   // The last event would find room, but must not make the relay ignore the earlier ones.
   await site.all([site.room(room).shout([30_000, 30_000, 30_000, 1])]);
-  await site.time.sleep(10_000);
   const before = sum(await site.counts("fan", fans));
   site.lose();
   answers.restore();
