@@ -136,8 +136,7 @@ export class LostFollowers {
       }
       this.#waiting.delete(partition);
     }
-    for (const [relay, calls] of doubts)
-      await parkDoubtful(this.#runtime, staged, relay, calls, settlement);
+    for (const doubt of doubts) await parkDoubtful(this.#runtime, staged, doubt, settlement);
   }
 
   /**

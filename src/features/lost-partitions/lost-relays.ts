@@ -96,8 +96,7 @@ function enrolmentsIn(feed: Feed, follower: string): [string, messages.Enrolment
 export async function parkDoubtful(
   runtime: Runtime,
   staged: Staged,
-  relay: EntityName,
-  doubtful: readonly RelayCall[],
+  [relay, doubtful]: readonly [EntityName, readonly RelayCall[]],
   settlement: Settlement,
 ): Promise<void> {
   const error = new LatticeError(
