@@ -114,6 +114,16 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   ) => Promise<R>;
 }
 
+/**
+ * Declares `ctx.schedule` as a method, whose stand-ins in tests need not know calendars. The last
+ * signature is the one that `Parameters` and `bind` see.
+ */
+interface Scheduling {
+  schedule(handler: string, when: ScheduleOptions | CalendarOptions, input?: Value): string;
+  // eslint-disable-next-line @typescript-eslint/unified-signatures -- see above
+  schedule(handler: string, when: ScheduleOptions, input?: Value): string;
+}
+
 /** The part of a handler's context that cancels tasks. */
 export type TaskCancelling = Omittable<{
   /**
@@ -210,12 +220,7 @@ export interface HandlerContext<S>
    * });
    * ```
    */
-  schedule(
-    this: void,
-    handler: string,
-    when: ScheduleOptions | CalendarOptions,
-    input?: Value,
-  ): string;
+  readonly schedule: Scheduling["schedule"];
   /**
    * Runs a handler of this entity once, when the client that made this call has disconnected. It
    * sets a timer that waits while the client is connected to any node. The same handler and input

@@ -15,7 +15,7 @@ import type { IfUntyped } from "./untyped.ts";
 export interface Kind<Live, View, Plain> {
   readonly kind: KindName;
   /** Checks each value that is written to the field, and completes each value that is read. */
-  readonly schema?: StandardSchema | undefined;
+  readonly "~schema"?: StandardSchema | undefined;
   readonly "~live"?: Live;
   readonly "~view"?: View;
   readonly "~plain"?: Plain;
@@ -274,7 +274,11 @@ function register<T, In = T>(
 function register<T>(initial: T): RegisterKind<T>;
 function register(first: unknown, initial?: unknown): RegisterKind<unknown> {
   if (!isStandardSchema(first)) return declared({ kind: "register", default: first });
-  return declared({ kind: "register", schema: first, default: initialOfRegister(first, initial) });
+  return declared({
+    kind: "register",
+    "~schema": first,
+    default: initialOfRegister(first, initial),
+  });
 }
 /**
  * Declares an object that must fit a Standard Schema, and whose fields are written and merged one by
@@ -303,7 +307,7 @@ function record<T extends object>(
 function record<T extends object>(initial: T & NoInfer<Required<T>>): RecordKind<T>;
 function record(first: object): RecordKind<unknown> {
   if (!isStandardSchema(first)) return declared({ kind: "record", default: first });
-  return declared({ kind: "record", schema: first, default: initialOfRecord(first) });
+  return declared({ kind: "record", "~schema": first, default: initialOfRecord(first) });
 }
 /** Declares a boolean. `wins` decides between concurrent changes; by default enabling wins. */
 function flag(options: { readonly wins?: "enable" | "disable" | undefined } = {}): FlagKind {
@@ -330,7 +334,7 @@ function map(of: { readonly kind: "table" }): {
 /** Declares a map whose entries have the kind `of`, as in `crdt.map(crdt.counter())`. */
 function map<L, V, P>(of: Kind<L, V, P>): MapKind<L, P>;
 function map(of?: object): unknown {
-  if (isStandardSchema(of)) return declared({ kind: "value-map", schema: of });
+  if (isStandardSchema(of)) return declared({ kind: "value-map", "~schema": of });
   return declared(of === undefined ? { kind: "value-map" } : { kind: "map", of });
 }
 /**
@@ -354,7 +358,7 @@ function table<V, K extends RowKey = RowKey, In = V>(
  */
 function table<V = Value, K extends RowKey = RowKey>(): TableKind<V, K>;
 function table(schema?: StandardSchema): TableKind<unknown> {
-  return declared({ kind: "table", ...(isStandardSchema(schema) && { schema }) });
+  return declared({ kind: "table", ...(isStandardSchema(schema) && { "~schema": schema }) });
 }
 /** Declares a text whose concurrent edits merge character by character. */
 function text(): TextKind {

@@ -92,7 +92,7 @@ function placesInKind(kind: AnyKind, at: Location): TypedPlace[] {
     keys: [...at.keys, key],
   });
   // A schema says exactly which values fit, so nothing has to be guessed from the initial value.
-  if (kind.schema !== undefined) return [];
+  if (kind["~schema"] !== undefined) return [];
   switch (kind.kind) {
     case "map":
       return placesInKind((kind as MapKind<unknown, unknown>).of, below(null));

@@ -24,7 +24,7 @@ export interface Site {
 
 /** Whether the values of a kind have a schema, also within maps. */
 export function hasSchema(kind: AnyKind): boolean {
-  return kind.kind === "map" ? hasSchema(innerOf(kind)) : kind.schema !== undefined;
+  return kind.kind === "map" ? hasSchema(innerOf(kind)) : kind["~schema"] !== undefined;
 }
 
 /**
@@ -33,7 +33,7 @@ export function hasSchema(kind: AnyKind): boolean {
  * @throws DataError `invalid_argument` if the schema rejects the value
  */
 export function writtenWithSchema(site: Site, value: Value, key?: string): Value {
-  const { schema } = site.kind;
+  const schema = site.kind["~schema"];
   if (schema === undefined) return value;
   const output = outputOf(schema, value);
   if (!(output instanceof Misfit)) return output;
@@ -51,7 +51,7 @@ export function readWithSchema(
   key: string | undefined,
   isMigrating: boolean,
 ): Value {
-  const output = outputOf(site.kind.schema!, stored);
+  const output = outputOf(site.kind["~schema"]!, stored);
   if (isMigrating) return output instanceof Misfit ? stored : withDefaults(stored, output);
   if (output instanceof Misfit) throw misfitError("read", site, key, output);
   return output;
@@ -119,7 +119,7 @@ function misfitError(use: "read" | "write", site: Site, key: string | undefined,
   const advice = "overwrite or delete it, repair it in migrate, or let the schema accept it";
   const problem =
     use === "write"
-      ? `the value does not fit the schema of ${field}`
+      ? `${site.kind.kind === "record" ? "the updated record" : "the value"} does not fit the schema of ${field}`
       : `a stored value does not fit the schema of ${field}; ${advice}`;
   return new DataError(code, place, problem);
 }

@@ -320,6 +320,20 @@ for (const [flaw, column, message] of [
   });
 }
 
+test("a nested default that reads the clock is refused, although another row has passed", async (t) => {
+  const Row = z.object({
+    n: z.number().default(0),
+    at: z.object({ ms: z.number().default(Date.now) }),
+  });
+  const key = await keyWith(t, { days: crdt.table(Row) });
+  await key.run((state) => state.days.set(1, { at: { ms: 1 } }));
+  for (let round = 0; round < 3; round++)
+    await assert.rejects(
+      key.run((state) => state.days.set(2, { at: {} })),
+      /another output/,
+    );
+});
+
 test("a record needs a default for each field, and a register an initial value", () => {
   const example = /as in crdt\.record\(z\.object/;
   assert.throws(() => crdt.record(z.object({ name: z.string() })), /initial\.name \(/);

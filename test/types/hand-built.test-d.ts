@@ -120,6 +120,9 @@ orderContext satisfies { cancelTask: (id: string) => boolean };
 declare const schedule: (handler: string, when: ScheduleOptions) => string;
 orderContext.schedule("pay", { cron: "0 9 * * *", timeZone: "Europe/Berlin", id: "daily" });
 cancel({ ...withoutCancel, schedule });
+cancel({ ...withoutCancel, schedule: orderContext.schedule.bind(orderContext) });
+declare const when: Parameters<OrderContext["schedule"]>[1];
+when satisfies ScheduleOptions;
 // @ts-expect-error -- a timer repeats in one way only
 orderContext.schedule("pay", { cron: "0 9 * * *", every: 1_000 });
 // @ts-expect-error -- only a calendar has a time zone

@@ -17,7 +17,7 @@ export async function checkDeploy(
 ): Promise<ExitCode> {
   const operator = await Operator.reach(invocation);
   terminal.progress("trying it on one node …");
-  const page = `check-deploy?${String(new URLSearchParams(query))}`;
+  const page = `check-deploy?${String(new URLSearchParams({ ...query, misfits: "" }))}`;
   const { keyCount, impact, types } = await whileAlive(operator, underNewCode, async (signal) => {
     for await (const step of operator.perform<CheckProgress>(page, { body, signal })) {
       if (step.impact !== undefined) return { ...step, impact: step.impact };

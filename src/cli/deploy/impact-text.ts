@@ -83,7 +83,6 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
 
 function linesOf(name: string, { key, error, before, after }: KeyExample): readonly string[] {
   const title = `${name}/${key}`;
-  if (error !== undefined) return [error.startsWith(`${title} `) ? error : `${title}: ${error}`];
-  if (before === undefined) return [title];
+  if (before === undefined) return [error === undefined ? title : `${title}: ${error}`];
   return [title, `  before ${JSON.stringify(before)}`, `  after  ${JSON.stringify(after)}`];
 }

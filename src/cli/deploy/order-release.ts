@@ -43,7 +43,7 @@ export async function orderRelease(
     throw new LatticeError("incompatible", `${operator.address} runs an older version: upgrade it`);
   }
   const id = randomUUID();
-  const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
+  const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName(), misfits: "" }))}`;
   terminal.progress(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );

@@ -1,6 +1,7 @@
 /** `latticework state get cart/alice`: prints a key's current state, or with `--at` an earlier one. */
 import { LatticeError } from "latticework";
 import { instantText, strandedText } from "../../views/bucket-views.ts";
+import type { CopyView } from "../../views/views.ts";
 import { connected } from "../connected.ts";
 import { givenNode } from "../given-node.ts";
 import { Operator } from "../operate/operator.ts";
@@ -16,15 +17,37 @@ export const run: RunVerb = async (invocation, terminal) => {
   const { at } = invocation.options;
   if (typeof at === "string") return printPast(invocation, terminal, timeOfFlag("--at", at));
   const { functionName, key } = targetOf(invocation.words[0]);
-  await connected(invocation, async (client) => {
-    for await (const state of client.get(functionName, key).watch()) {
-      terminal.result(jsonOf(state), () => textOf(state));
-      break;
-    }
-  });
+  try {
+    await connected(invocation, async (client) => {
+      for await (const state of client.get(functionName, key).watch()) {
+        terminal.result(jsonOf(state), () => textOf(state));
+        break;
+      }
+    });
+  } catch (error) {
+    // A watch of the state fails in this way only if a schema rejects a stored value.
+    if (!(error instanceof LatticeError) || error.code !== "handler_error") throw error;
+    return printStored(invocation, terminal, error);
+  }
   const next = (await warnIfUnmigrated(invocation, terminal)) ? "inspect" : "watch";
   terminal.next([next, `${functionName}/${key}`, ...givenNode(invocation)]);
 };
+
+async function printStored(
+  invocation: Invocation,
+  terminal: Terminal,
+  misfit: Error,
+): Promise<void> {
+  const { functionName, key } = targetOf(invocation.words[0]);
+  const operator = await Operator.reach(invocation);
+  const path = ["copies", functionName, key].map(encodeURIComponent).join("/");
+  const copies = await operator.gather<readonly CopyView[]>(`${path}?state`);
+  const state = copies.find(({ held }) => held?.state !== undefined)?.held!.state;
+  if (state === undefined) throw misfit;
+  terminal.result(state, () => jsonText(state));
+  const warning = `This is the state as it is stored, because ${misfit.message}`;
+  terminal.caveat({ warning }, warning);
+}
 
 async function printPast(invocation: Invocation, terminal: Terminal, time: number): Promise<void> {
   const [name = ""] = invocation.words;

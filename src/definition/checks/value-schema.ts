@@ -47,7 +47,7 @@ const defects = {
     "z.email().nullable().default(null)",
   changesAgain:
     "changes its own output, and would do so at every read; use only transforms that can be " +
-    "repeated, such as trim, and make other changes in the handler",
+    "repeated, such as trim, and in Zod, .prefault({}) for an object whose fields have defaults",
 };
 
 /** Returns the schema's output for a value. That is `value` itself if the schema changes nothing. */
@@ -137,7 +137,7 @@ const timelessMax = 32;
 
 /**
  * Runs the schema on the same value again. Two runs in one millisecond would nearly always hide a
- * default such as `Date.now`, so the first value with each set of columns waits for the next.
+ * default such as `Date.now`, so the schema waits for the next when it first changes a set of columns.
  */
 function changeBetweenRuns(
   schema: StandardSchema,
@@ -146,13 +146,29 @@ function changeBetweenRuns(
 ): Misfit | undefined {
   let known = timeless.get(schema);
   if (known === undefined) timeless.set(schema, (known = new Set()));
-  const columns = isPlainObject(value) ? Object.keys(value).join() : typeof value;
+  const columns = changedColumns(value, output);
   const isNew = known.size < timelessMax && !known.has(columns);
   if (isNew) waitForClockTick();
   const changed = differenceOf(output, run(schema, value));
   if (changed !== undefined) return new Misfit(changed, defects.changes);
   if (isNew) known.add(columns);
   return undefined;
+}
+
+/** Describes where an output differs from its input, without the positions of items in arrays. */
+function changedColumns(value: unknown, output: Value): string {
+  if (value === output) return "";
+  if (typeof value !== "object" || typeof output !== "object" || !value || !output) return "!";
+  const given = value as Readonly<Record<string, unknown>>;
+  if (ArrayBuffer.isView(output)) return "";
+  if (Array.isArray(output))
+    return [...new Set(output.map((item: Value, at) => changedColumns(given[at], item)))].join("");
+  let text = "";
+  for (const name of Object.keys(output)) {
+    const inner = changedColumns(given[name], (output as Readonly<Record<string, Value>>)[name]!);
+    if (inner !== "") text += `${name}(${inner})`;
+  }
+  return text;
 }
 
 /** The wait ends after this many readings too, because a test may have stopped the clock. */

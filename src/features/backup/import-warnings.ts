@@ -38,7 +38,7 @@ function typeWarnings(kind: AnyKind, value: unknown, path: string): string[] {
     return Object.values(value as object).flatMap((item) => typeWarnings(of, item, `${path}.*`));
   }
   if (kind.kind === "record") return fieldWarnings(kind, value as object, path);
-  if (kind.kind !== "register" || kind.schema !== undefined) return [];
+  if (kind.kind !== "register" || kind["~schema"] !== undefined) return [];
   return valueWarnings((kind as RegisterKind<unknown>).default, value, path);
 }
 
@@ -47,7 +47,7 @@ function fieldWarnings(record: AnyKind, given: object, path: string): string[] {
   const initial = initialFields(record);
   return Object.entries(given).flatMap(([name, value]) => {
     if (Object.hasOwn(initial, name))
-      return record.schema ? [] : valueWarnings(initial[name], value, `${path}.${name}`);
+      return record["~schema"] ? [] : valueWarnings(initial[name], value, `${path}.${name}`);
     const field = quote(name) + didYouMean(name, Object.keys(initial));
     return `${path} has no field ${field}: it is stored, but hidden until the record declares it`;
   });

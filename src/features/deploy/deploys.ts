@@ -10,7 +10,6 @@ import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { hasSchema } from "../../state/schemas.ts";
 import type { CodeStore } from "./code-store.ts";
 import { definitionsIn, deployPlans, rollbackPlans, type Definitions } from "./impact/plan.ts";
 import { efforts, survey, warningsOf, type Effort } from "./impact/survey.ts";
@@ -160,7 +159,7 @@ export class Deploys {
       return publish(next());
     });
     // Hidden data stays stored, so it can be counted after the switch.
-    const plans = rollbackPlans(before, this.#definitions());
+    const plans = rollbackPlans(before, this.#definitions(), deployed.release.bundle?.id ?? "");
     const steps = survey(this.#runtime, plans, deployed.nodes, efforts.rollback);
     return withWarnings(deployed, await warningsOf(steps), unprepared);
   }
@@ -276,21 +275,7 @@ export class Deploys {
     if (next === undefined) throw refusal("too many deploys and checks are under way; try again");
     const plans = deployPlans(this.#definitions(), next, bundle.id);
     const peers = requests.peers.filter((node) => cluster.members.get(node)?.status !== "dead");
-    this.#checkSchemasKnown(next, peers);
     return survey(this.#runtime, plans, [self, ...peers], effort);
-  }
-
-  /** Refuses code with schemas while a node would run it without them. */
-  #checkSchemasKnown(next: Definitions, peers: readonly NodeId[]): void {
-    const { requests, format } = this.#runtime;
-    const old = peers.find(
-      (node) => requests.reaches(node) && !format.speaks(node, schemasProtocol),
-    );
-    const user = [...next.values()].find(({ shape }) => Object.values(shape).some(hasSchema));
-    if (old === undefined || user === undefined) return;
-    throw refusal(
-      `the state of ${user.name} has a schema, which ${old} would ignore: upgrade all nodes to 0.8.0 first`,
-    );
   }
 
   /**
@@ -324,8 +309,6 @@ export class Deploys {
   }
 }
 
-/** The first protocol version whose nodes know the schemas of state fields. */
-const schemasProtocol = 15;
 const breakingMs = 1_000;
 const lookMs = 250;
 const endedKeptMs = 60_000;

@@ -18,6 +18,7 @@ import {
   type Release,
 } from "./releases.ts";
 import { ask, type Answers, type PrepareRequest } from "./requests.ts";
+import { checkSchemasKnown } from "./schemas-known.ts";
 
 /** The services of the process that a node needs to run deployed code. */
 export interface CodeWorld {
@@ -147,15 +148,20 @@ export class RunningCode {
    * not put the running code in quarantine.
    */
   definitionsOf(bundleId: string): Definitions | undefined {
-    const verified = this.#verified.get(bundleId);
-    return verified && definitionsIn(new Registry(verified.functions));
+    const functions = this.#functionsOf(bundleId);
+    return functions && definitionsIn(new Registry(functions));
+  }
+
+  /** The functions of a verified bundle, or for "", those that this node was started with. */
+  #functionsOf(bundleId: string): Functions | undefined {
+    return bundleId === "" ? this.#world.own : this.#verified.get(bundleId)?.functions;
   }
 
   #prepare(request: PrepareRequest): Preparation | "unloaded" | null {
     const { id, at, bundleId, isUrgent, sweep } = request;
     const { hooks, platform } = this.#runtime;
     if (this.phase !== "running") return null;
-    const functions = bundleId === "" ? this.#world.own : this.#verified.get(bundleId)?.functions;
+    const functions = this.#functionsOf(bundleId);
     if (functions === undefined) return "unloaded";
     const other = this.preparing;
     if (other !== undefined && (other.at > at || (other.at === at && other.id > id))) {
@@ -293,6 +299,7 @@ export class RunningCode {
       const loaded = await this.#load(bundle, source);
       // A node that serves nothing may still have the definitions of its start file.
       if (this.phase === "running") this.#runtime.registry.checkReplacement(loaded.functions);
+      checkSchemasKnown(this.#runtime, loaded.functions);
       if (bundle !== undefined) this.#verified.set(bundle.id, loaded);
       for (const id of [...this.#verified.keys()].slice(0, -verifiedMax)) this.#verified.delete(id);
       return "";

@@ -8,11 +8,12 @@
  *   POST /admin/rollback?to=3                without `to`, one release back
  *          &id=…                             a repeated request creates no second release
  *          &by=…                             the author, if there is no `auth`
+ *          &misfits                          the caller knows findings of the type `misfit`
  */
 import { codeFunction } from "../../features/deploy/code-store.ts";
 import type { Deployed, Deploys } from "../../features/deploy/deploys.ts";
 import type { Order } from "../../features/deploy/releases.ts";
-import type { CheckProgress, Impact, Surveyed } from "../../model/deploy-impact.ts";
+import type { CheckProgress, Finding, Impact, Surveyed } from "../../model/deploy-impact.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { isGranted } from "../../model/principal.ts";
@@ -53,7 +54,8 @@ export async function checkDeploy(
  * Removes what the principal may not read, because the output of deploys ends up in build logs.
  * States and error messages need `operate`, as an export does. For keys, `list` is enough.
  */
-function shownTo<T extends Surveyed>({ principal }: AdmittedRequest, answer: T): T {
+function shownTo<T extends Surveyed>({ principal, query }: AdmittedRequest, found: T): T {
+  const answer = new URLSearchParams(query).has("misfits") ? found : withoutMisfits(found);
   if (isGranted(principal, "operate")) return answer;
   const shown = (one: Impact): Impact => ({
     ...one,
@@ -72,6 +74,20 @@ function shownTo<T extends Surveyed>({ principal }: AdmittedRequest, answer: T):
   };
 }
 
+/** The command of 0.7.0 cannot print a `misfit`, so it gets the closest type that fails a check. */
+function withoutMisfits<T extends Surveyed>(answer: T): T {
+  const known = (finding: Finding): Finding =>
+    finding.type === "misfit"
+      ? {
+          ...finding,
+          type: "migrate-failed",
+          detail: `the schema of ${finding.detail} rejects them`,
+        }
+      : finding;
+  const impact = answer.impact?.map((one) => ({ ...one, findings: one.findings.map(known) }));
+  return { ...answer, ...(impact && { impact }) };
+}
+
 function trialMsOf(request: AdmittedRequest): number | undefined {
   const word = wordOf(request, "trialMs");
   if (word === undefined) return undefined;
@@ -79,14 +95,15 @@ function trialMsOf(request: AdmittedRequest): number | undefined {
   throw new LatticeError("invalid_argument", `a trial lasts from 0 to ${trialMsMax / 1_000} s`);
 }
 
-export function rollBack(node: LatticeNode, request: AdmittedRequest): Promise<Deployed> {
+export async function rollBack(node: LatticeNode, request: AdmittedRequest): Promise<Deployed> {
   const deploys = demandDeploy(node, request);
   const to = wordOf(request, "to");
   if (to !== undefined && !/^\d{1,15}$/.test(to)) {
     const message = "a release is named by its number, which latticework status shows";
     throw new LatticeError("invalid_argument", message);
   }
-  return deploys.rollBack(orderOf(node, request), to === undefined ? undefined : Number(to));
+  const number = to === undefined ? undefined : Number(to);
+  return shownTo(request, await deploys.rollBack(orderOf(node, request), number));
 }
 
 /**

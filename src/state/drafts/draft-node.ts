@@ -77,13 +77,13 @@ export class Place {
    */
   read(stored: Value, key?: string): Value {
     const { kind, scope } = this;
-    if (kind.schema === undefined || scope.schemas === "stored") return stored;
+    if (kind["~schema"] === undefined || scope.schemas === "stored") return stored;
     return readWithSchema(this, stored, key, scope.schemas === "migrating");
   }
 
   /** Like `read`, but returns the same object while the value stays, as `Copies` requires. */
   readAgain(stored: Value, key?: string): Value {
-    if (this.kind.schema === undefined) return stored;
+    if (this.kind["~schema"] === undefined) return stored;
     const known = this.#outputs?.get(key);
     if (known?.[0] === stored) return known[1];
     const output = this.read(stored, key);

@@ -147,7 +147,7 @@ export class MapDraft implements DraftNode, Container {
 
   #copyOfRegister(key: string, isWritable: boolean): Value | undefined {
     if (!this.has(key)) return undefined;
-    if (this.#children?.has(key) !== true && this.#childKind.schema === undefined) {
+    if (this.#children?.has(key) !== true && this.#childKind["~schema"] === undefined) {
       const stored = winner(asCell(this.committedChild(key))!).value;
       if (!isWritable || typeof stored !== "object") return copyOf(stored);
     }

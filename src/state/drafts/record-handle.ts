@@ -77,7 +77,7 @@ export class RecordHandle implements RecordOf<RecordFields> {
   /** Checks the record as it would become, and returns what to store for the changed fields. */
   #withSchema(changes: RecordFields): RecordFields {
     const { place } = this.#draft;
-    if (place.kind.schema === undefined) return changes;
+    if (place.kind["~schema"] === undefined) return changes;
     const output = place.written({ ...this.#draft.storedFields(), ...changes });
     return { ...changes, ...(output as RecordFields) };
   }
@@ -93,7 +93,7 @@ export class RecordHandle implements RecordOf<RecordFields> {
       throw place.refusal(`get takes a field's name, not ${typeOf(name)}; .value has all fields`);
     if (Object.hasOwn(known, name)) return;
     const field = quote(name) + didYouMean(name, Object.keys(known));
-    const way = place.kind.schema ? "give it a default in the schema" : "add it to crdt.record";
+    const way = place.kind["~schema"] ? "give it a default in the schema" : "add it to crdt.record";
     throw place.refusal(`the record has no field ${field}; leave it out, or ${way}`);
   }
 }

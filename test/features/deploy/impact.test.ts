@@ -322,7 +322,7 @@ test("a check finds the stored values that a schema rejects, also deep in a tabl
   assert.equal(rowCount, 10_000);
   assert.ok(hasFailures(impact[0]!) && impact[0]!.isComplete && impact[0]!.keyCount === 31);
   const [example] = impact[0]!.findings.find(({ detail }) => detail === "rows")!.examples;
-  assert.match(example!.error!, /^item\/large rows\[9999\] \(.*expected string/);
+  assert.match(example!.error!, /^rows\[9999\] \(.*expected string/);
   assert.deepEqual(stage.hashes(), before);
 
   const mended = withRows(z.string(), ({ rows }) => rows.delete(9_999));
@@ -332,9 +332,35 @@ test("a check finds the stored values that a schema rejects, also deep in a tabl
   await stage.end();
 });
 
+test("a check names the columns that a schema drops, and a rollback the values that it rejects", async () => {
+  const stage = await start();
+  const withRow = (Row: z.ZodType<{ kind: string; note?: string }>) =>
+    defineFunction({
+      state: { days: crdt.table(Row), hosts: crdt.map(Row), euros: state.euros },
+      handlers: {
+        set({ state }, key: number) {
+          const row = { kind: key < 2 ? "push" : "http", note: "" };
+          state.days.set(1, row);
+          state.hosts.set(`secret ${key}`, row);
+        },
+      },
+    });
+  await stage.deploy({ item: withRow(z.object({ kind: z.enum(["http"]) })) });
+  await stage.deploy({ item: withRow(z.looseObject({ kind: z.enum(["http", "push"]) })) });
+  await stage.fill();
+  assert.deepEqual(countsOf((await stage.rollBack(1)).impact), {
+    "item misfit days": 2,
+    "item misfit hosts": 2,
+    "item hidden-field days.*.note": 28,
+    "item hidden-field hosts.*.note": 28,
+  });
+  await stage.end();
+});
+
 test("code with a schema is refused while a node would ignore it", async (t) => {
   const stage = await start();
-  const { format } = stage.node("a").parts;
+  // The node that leads the deploy may be the old one, so another must object.
+  const { format } = stage.node("b").parts;
   t.mock.method(
     format,
     "speaks",

@@ -98,7 +98,12 @@ export class KeyTrial {
         ? (tryMigration(copy, this.#registered)?.migrated ?? copy)
         : this.#migratedAndIndexed(copy);
       this.#failure = "misfit";
-      const report = (field: string, { message }: Error): void => this.#note(field, message);
+      const report = {
+        // The message begins with the key's name, which an example has anyway.
+        misfit: (field: string, { message }: Error) =>
+          this.#note(field, message.slice(copy.name.length + 1)),
+        dropped: (label: string) => this.#findings.note("hidden-field", label),
+      };
       yield* findMisfits(migrated, this.#registered.shape, report, from);
     } catch (error) {
       this.#failed(error);

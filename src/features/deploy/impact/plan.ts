@@ -32,9 +32,17 @@ export function definitionsIn(registry: Registry): Definitions {
   return new Map(all.filter(([, { isStateless }]) => !isStateless));
 }
 
-/** Plans the search for data that `after` hides. */
-export function rollbackPlans(before: Definitions, after: Definitions): readonly Plan[] {
-  return [...before.keys()].map((name) => removalsOf(name, before, after)).filter(hasImpact);
+/** Plans the search for data that `after` hides, or that its schemas reject. */
+export function rollbackPlans(
+  before: Definitions,
+  after: Definitions,
+  id: string,
+): readonly Plan[] {
+  const plans = [...before.keys()].map((name): Plan => {
+    const isChecked = Object.values(after.get(name)?.shape ?? {}).some(hasSchema);
+    return { ...removalsOf(name, before, after), bundleId: isChecked ? id : undefined };
+  });
+  return plans.filter(hasImpact);
 }
 
 /** Plans the search for data that `after` hides or contradicts, and the trial of its code. */
