@@ -87,8 +87,11 @@ test("state rows prints a whole table, or the part that the console shows", asyn
   assert.match((await run("font")).stderr, /no table 'font'; it has messages, members/);
 });
 
-test("the console shows what a schema rejects as it is stored", requires("chromium"), async (t) => {
-  const strict = `
+test(
+  "the console and state get show what a schema rejects as it is stored",
+  requires("chromium"),
+  async (t) => {
+    const strict = `
     import { crdt, defineFunction } from "latticework";
     const validate = (value) => typeof value === "number" ? { value } : { issues: [{ message: "no number" }] };
     const Count = { "~standard": { version: 1, vendor: "test", validate } };
@@ -96,22 +99,25 @@ test("the console shows what a schema rejects as it is stored", requires("chromi
       state: { messages: crdt.table(Count), topic: crdt.register(Count, 0) },
       handlers: { post: () => 0 },
     });`;
-  const lax = strict
-    .replace("table(Count), topic: crdt.register(Count, 0)", "table(), topic: crdt.register(0)")
-    .replace(
-      "() => 0",
-      `({ state }) => [state.messages.set(1, "a row"), state.topic.set("cats")].length`,
-    );
-  const project = new Project(t, { "functions.mjs": lax, "strict.mjs": strict });
-  const node = await project.start("--accept-deploys");
-  await (
-    await project.connect([node])
-  )("chat", "a")["post"]!();
-  await project.run(["deploy", "strict.mjs", "--node", node.address]);
-  const { see, press } = await openConsole(project, node);
-  await press("link", "State");
-  await press("link", "a");
-  await see("a stored value does not fit the schema of topic");
-  await see("cats");
-  await see("a row");
-});
+    const lax = strict
+      .replace("table(Count), topic: crdt.register(Count, 0)", "table(), topic: crdt.register(0)")
+      .replace(
+        "() => 0",
+        `({ state }) => [state.messages.set(1, "a row"), state.topic.set("cats")].length`,
+      );
+    const project = new Project(t, { "functions.mjs": lax, "strict.mjs": strict });
+    const node = await project.start("--accept-deploys");
+    await (
+      await project.connect([node])
+    )("chat", "a/b")["post"]!();
+    assert.equal((await project.run(["deploy", "strict.mjs", "--node", node.address])).how, 0);
+    const got = await project.run(["state", "get", "chat/a/b", "--node", node.address]);
+    assert.match(got.stdout, /"topic": ?"cats"/);
+    const { see, press } = await openConsole(project, node);
+    await press("link", "State");
+    await press("link", "a/b");
+    await see("a stored value does not fit the schema of topic");
+    await see("cats");
+    await see("a row");
+  },
+);

@@ -10,7 +10,7 @@ import { DataError } from "../../model/data-error.ts";
 import { noop } from "../../model/empty.ts";
 import { LatticeError, type InputIssue } from "../../model/error.ts";
 import { checkValue } from "../../model/value-check.ts";
-import type { Value } from "../../model/value.ts";
+import { setProperty, type Value } from "../../model/value.ts";
 import { plainIssue } from "./schema-refusal.ts";
 import type { SchemaResult, StandardSchema } from "./standard-schema.ts";
 
@@ -55,6 +55,8 @@ export function outputOf(schema: StandardSchema, value: Value | undefined): Valu
   const first = run(schema, value);
   if (first instanceof Misfit) return first;
   if (value !== undefined && sameValue(value, first)) return value;
+  const completed = withKnownDefaults(schema, value, first);
+  if (completed !== undefined) return completed;
   const output = storable(first);
   if (output instanceof Misfit) return output;
   const second = run(schema, output);
@@ -62,7 +64,42 @@ export function outputOf(schema: StandardSchema, value: Value | undefined): Valu
     return new Misfit(second.issue, second.defect ?? defects.rejectsItself);
   const changed = differenceOf(output, second);
   if (changed !== undefined) return new Misfit(changed, defects.changesAgain);
-  return changeBetweenRuns(schema, value, output) ?? output;
+  const misfit = changeBetweenRuns(schema, value, output);
+  if (misfit === undefined) noteDefaults(schema, value, output);
+  return misfit ?? output;
+}
+
+type Columns = Readonly<Record<string, Value>>;
+
+/** For each schema, the defaults of its columns that have passed all tests. */
+const knownDefaults = new WeakMap<StandardSchema, Map<string, Value>>();
+const knownDefaultsMax = 256;
+
+function noteDefaults(schema: StandardSchema, value: Value | undefined, output: Value): void {
+  if (!isPlainObject(value) || !isPlainObject(output)) return;
+  let known = knownDefaults.get(schema);
+  if (known === undefined) knownDefaults.set(schema, (known = new Map<string, Value>()));
+  for (const [name, item] of Object.entries(output as Columns))
+    if (!Object.hasOwn(value, name) && known.size < knownDefaultsMax) known.set(name, copyOf(item));
+}
+
+/**
+ * Returns an output that differs from its input only by known defaults, or else `undefined`. So the
+ * old rows of a table do not each repeat the tests.
+ */
+function withKnownDefaults(
+  schema: StandardSchema,
+  value: Value | undefined,
+  output: unknown,
+): Value | undefined {
+  const known = knownDefaults.get(schema);
+  if (known === undefined || !isPlainObject(value) || !isPlainObject(output)) return undefined;
+  const completed: Record<string, Value> = { ...(value as Columns) };
+  for (const name of Object.keys(output)) {
+    const item = Object.hasOwn(value, name) ? undefined : known.get(name);
+    if (item !== undefined) setProperty(completed, name, copyOf(item));
+  }
+  return sameValue(completed, output) ? completed : undefined;
 }
 
 /** @throws LatticeError `invalid_argument` unless the schema's output for `{}` can begin a record */

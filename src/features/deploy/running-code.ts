@@ -86,6 +86,8 @@ export class RunningCode {
    * and so that the switch need not run their top level again.
    */
   readonly #verified = new Map<string, Loaded>();
+  /** The bundle to which this node has last switched. A rollback tries its schemas afterward. */
+  #switched: { readonly id: string; readonly functions: Functions } | undefined;
   /** The last request to prepare, and when it came. */
   #preparing: (PrepareRequest & { readonly askedAt: number }) | undefined;
   #look: Promise<void> = Promise.resolve();
@@ -148,20 +150,18 @@ export class RunningCode {
    * not put the running code in quarantine.
    */
   definitionsOf(bundleId: string): Definitions | undefined {
-    const functions = this.#functionsOf(bundleId);
+    const isRunning = this.#switched?.id === bundleId;
+    const functions = isRunning
+      ? this.#switched!.functions
+      : this.#verified.get(bundleId)?.functions;
     return functions && definitionsIn(new Registry(functions));
-  }
-
-  /** The functions of a verified bundle, or for "", those that this node was started with. */
-  #functionsOf(bundleId: string): Functions | undefined {
-    return bundleId === "" ? this.#world.own : this.#verified.get(bundleId)?.functions;
   }
 
   #prepare(request: PrepareRequest): Preparation | "unloaded" | null {
     const { id, at, bundleId, isUrgent, sweep } = request;
     const { hooks, platform } = this.#runtime;
     if (this.phase !== "running") return null;
-    const functions = this.#functionsOf(bundleId);
+    const functions = bundleId === "" ? this.#world.own : this.#verified.get(bundleId)?.functions;
     if (functions === undefined) return "unloaded";
     const other = this.preparing;
     if (other !== undefined && (other.at > at || (other.at === at && other.id > id))) {
@@ -254,6 +254,7 @@ export class RunningCode {
     const id = release?.bundle?.id ?? "";
     const { functions, source } = this.#verified.get(id) ?? (await this.#load(release?.bundle));
     this.#verified.delete(id);
+    this.#switched = { id, functions };
     await this.#world.remember({ history, source });
     // Kinds were checked against the release before, which this node may never have run.
     if (release !== undefined) this.#runtime.replaceFunctions(functions, this.#switchOf(release));
