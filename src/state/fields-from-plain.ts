@@ -14,7 +14,7 @@ import { checkValue, type ValueBounds } from "../model/value-check.ts";
 import { maxValueDepth, setProperty, type Value } from "../model/value.ts";
 import { canonicalKey } from "./crdt/canonical-key.ts";
 import { isEmpty } from "./documents/values.ts";
-import type { AnyKind } from "./drafts/draft-node.ts";
+import type { AnyKind } from "./any-kind.ts";
 import { fieldKey, tagOf } from "./crdt/field-tag.ts";
 import type { Fields } from "./whole-state.ts";
 

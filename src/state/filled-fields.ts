@@ -2,7 +2,7 @@ import type { MapKind, Shape } from "../definition/kinds.ts";
 import { asDict, isPresent, type StateNode } from "./crdt/dict-node.ts";
 import { fieldKey, pathLengthOf, tagOf } from "./crdt/field-tag.ts";
 import { initialFields } from "./crdt/plain-node.ts";
-import type { AnyKind } from "./drafts/draft-node.ts";
+import type { AnyKind } from "./any-kind.ts";
 import type { Entity } from "./entity.ts";
 import { loadedYjs } from "./yjs.ts";
 

@@ -8,7 +8,7 @@ import { winner } from "./crdt/cell-entry.ts";
 import { asCell, asDict, type StateNode } from "./crdt/dict-node.ts";
 import { fieldKey, tagOf } from "./crdt/field-tag.ts";
 import { initialFields, storedInRegister } from "./crdt/plain-node.ts";
-import type { AnyKind } from "./drafts/draft-node.ts";
+import type { AnyKind } from "./any-kind.ts";
 import type { Entity } from "./entity.ts";
 
 /** A register, a field of a record, or a property within one, and the type of its initial value. */

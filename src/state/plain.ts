@@ -8,7 +8,7 @@ import type { Entity } from "./entity.ts";
 import { kindOf, sharedFieldKey } from "./crdt/field-tag.ts";
 import { plainOfNode, recordOf, type RecordFields } from "./crdt/plain-node.ts";
 import { withSchemas } from "./schemas.ts";
-import type { AnyKind } from "./drafts/draft-node.ts";
+import type { AnyKind } from "./any-kind.ts";
 import { stateShape, type FieldShape } from "./drafts/state-shape.ts";
 
 /**

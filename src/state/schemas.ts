@@ -3,17 +3,16 @@
  * restores never come here, so what is stored does not depend on any schema.
  */
 import { Misfit, outputOf } from "../definition/checks/value-schema.ts";
-import type { Kind, MapKind } from "../definition/kinds.ts";
+import type { MapKind } from "../definition/kinds.ts";
 import { isPlainObject } from "../model/any-realm.ts";
 import { DataError } from "../model/data-error.ts";
 import { shortened } from "../model/shown.ts";
 import type { Value } from "../model/value.ts";
+import type { AnyKind } from "./any-kind.ts";
 import { recordOf, type RecordFields } from "./crdt/plain-node.ts";
 import { showValue } from "./crdt/stored-value.ts";
 import type { Path } from "./operation.ts";
 import { decodeRowKey } from "./tables/row-key.ts";
-
-type AnyKind = Kind<unknown, unknown, unknown>;
 
 /** A field of an entity, or an entry of one of its maps. */
 export interface Site {

@@ -6,7 +6,7 @@ import type { Shape } from "../definition/kinds.ts";
 import type { Value } from "../model/value.ts";
 import { asCell, asDict, presentIn, type StateNode } from "./crdt/dict-node.ts";
 import { initialFields, plainOfCell, recordOf } from "./crdt/plain-node.ts";
-import type { AnyKind } from "./drafts/draft-node.ts";
+import type { AnyKind } from "./any-kind.ts";
 import { stateShape } from "./drafts/state-shape.ts";
 import type { Entity } from "./entity.ts";
 import { innerOf } from "./schemas.ts";

@@ -17,7 +17,7 @@ import { versionIn } from "./envelope/code-version.ts";
 import { counterValue } from "./crdt/counter-run.ts";
 import { asCell, isPresent, nodeBytes, type StateNode } from "./crdt/dict-node.ts";
 import { DocumentSection } from "./documents/document-section.ts";
-import type { AnyKind } from "./drafts/draft-node.ts";
+import type { AnyKind } from "./any-kind.ts";
 import type { Entity } from "./entity.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { Sends } from "./encoding/send-bytes.ts";

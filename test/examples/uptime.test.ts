@@ -30,7 +30,7 @@ test("the uptime monitor's second version is deployed over the rows of the first
 
   assert.match(
     await run("deploy no-default.ts --check --trial 0s", 1),
-    /monitor\/shop days\["2027-01-04"\]\.fastestMs/,
+    /monitor\/shop: days\["2027-01-04"\]\.fastestMs/,
   );
   await run("deploy version-2.ts --check --trial 0s");
   await run("deploy version-2.ts --trial 0s");

@@ -6,7 +6,7 @@ import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { MapKind, RegisterKind } from "../../definition/kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { initialFields } from "../../state/crdt/plain-node.ts";
-import type { AnyKind } from "../../state/drafts/draft-node.ts";
+import type { AnyKind } from "../../state/any-kind.ts";
 import { contradiction, valueTypeOf } from "../../state/initial-types.ts";
 import type { LazyEntry } from "./state-entry.ts";
 

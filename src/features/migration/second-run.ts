@@ -6,7 +6,7 @@ import type { Value } from "../../model/value.ts";
 import { winner } from "../../state/crdt/cell-entry.ts";
 import { asCell } from "../../state/crdt/dict-node.ts";
 import { fieldKey, leafOf, tagOf } from "../../state/crdt/field-tag.ts";
-import type { AnyKind } from "../../state/drafts/draft-node.ts";
+import type { AnyKind } from "../../state/any-kind.ts";
 import type { MigrationDraft } from "../../state/drafts/migration-draft.ts";
 
 /** One run of `migrate`. */

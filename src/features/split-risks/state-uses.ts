@@ -1,6 +1,6 @@
 /** Records what one run of a handler reads from `ctx.state`, and what of that it overwrites. */
 import type { MapKind, Shape } from "../../definition/kinds.ts";
-import type { AnyKind } from "../../state/drafts/draft-node.ts";
+import type { AnyKind } from "../../state/any-kind.ts";
 
 /** A field's name, followed by the keys that lead into it. */
 type Path = readonly string[];

@@ -2,7 +2,7 @@
 import { crdt, type KindName, type RegisterKind } from "../../definition/kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { initialFields } from "../../state/crdt/plain-node.ts";
-import type { AnyKind } from "../../state/drafts/draft-node.ts";
+import type { AnyKind } from "../../state/any-kind.ts";
 import type { FieldType, FieldTypes } from "../../views/field-types.ts";
 
 export function fieldTypesOf({ shape, code }: RegisteredFunction): FieldTypes {

@@ -13,7 +13,7 @@ import {
   type DictNode,
   type StateNode,
 } from "./dict-node.ts";
-import type { AnyKind } from "../drafts/draft-node.ts";
+import type { AnyKind } from "../any-kind.ts";
 import { showValue, storeValue } from "./stored-value.ts";
 
 /**

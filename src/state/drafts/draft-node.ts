@@ -3,12 +3,12 @@
  * the committed state, which is never modified, and keeps the turn's changes separately. Each
  * operation's causal context (`Seen`) is captured when the change is made.
  */
-import type { Kind } from "../../definition/kinds.ts";
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
 import { unpairedSurrogateAt } from "../../model/names.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
+import type { AnyKind } from "../any-kind.ts";
 import { utf8Length } from "../../codec/utf8.ts";
 import { readWithSchema, withSchemas, writtenWithSchema } from "../schemas.ts";
 import { Copies, type CopyTracker } from "./copies.ts";
@@ -17,8 +17,6 @@ import type { Path } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { Scope } from "./scope.ts";
 import { StrictCopies } from "./strict-copies.ts";
-
-export type AnyKind = Kind<unknown, unknown, unknown>;
 
 export interface DraftNode {
   /** Whether this field or map entry holds anything visible to readers. */

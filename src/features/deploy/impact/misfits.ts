@@ -5,7 +5,7 @@ import { DataError } from "../../../model/data-error.ts";
 import type { Value } from "../../../model/value.ts";
 import { asTable } from "../../../state/crdt/dict-node.ts";
 import { plainOfNode, type RecordFields } from "../../../state/crdt/plain-node.ts";
-import type { AnyKind } from "../../../state/drafts/draft-node.ts";
+import type { AnyKind } from "../../../state/any-kind.ts";
 import { stateShape, type FieldShape } from "../../../state/drafts/state-shape.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { watchedOf } from "../../../state/plain.ts";
