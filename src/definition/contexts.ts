@@ -118,7 +118,7 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
  * Declares `ctx.schedule` as a method, whose stand-ins in tests need not know calendars. The last
  * signature is the one that `Parameters` and `bind` see.
  */
-interface Scheduling {
+export interface Scheduling {
   schedule(handler: string, when: ScheduleOptions | CalendarOptions, input?: Value): string;
   // eslint-disable-next-line @typescript-eslint/unified-signatures -- see above
   schedule(handler: string, when: ScheduleOptions, input?: Value): string;

@@ -29,6 +29,7 @@ export type {
   Log,
   QueryContext,
   RefusalCode,
+  Scheduling,
   StatelessContext,
   StatelessQueryContext,
   TaskCancelling,
