@@ -59,8 +59,11 @@ test("a move names the tasks that it leaves behind, and fails if it skips a newe
     omitted: object;
   };
   assert.deepEqual(omitted, { tasks: { count: 1, keys: ["cart/ann"] } });
-  assert.equal((await to.run("import all --prune")).how, 0);
-  assert.equal((await to.run("export")).stdout, readFileSync(from.at("all"), "utf8"));
+  const pruned = await to.run("import all --prune");
+  assert.equal(pruned.how, 0);
+  assert.match(pruned.stderr, /line 2: the key keeps its unique values/);
+  const kept = (await to.run("export")).stdout.replace(`"claims":{"name":["bob"]},`, "");
+  assert.equal(kept, readFileSync(from.at("all"), "utf8"));
 
   await to.node.get("cart", "ann").add();
   const { how, stderr } = await to.run("import all --prune");

@@ -105,7 +105,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     effect: "no",
     retried: "no",
     advice:
-      "The handler threw an exception. See the log of the node that ran it, or set `exposeErrors` to get it in the message.",
+      "The handler threw an exception, or read a value that does not fit its schema. See the log of the node that ran it, or set `exposeErrors` to get it in the message.",
   },
   internal: {
     effect: "if `indeterminate`",
