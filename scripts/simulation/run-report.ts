@@ -109,7 +109,7 @@ function mechanismTotals(
   };
   for (const { node } of cluster.allLives) {
     if (node === undefined) continue;
-    const { turns, calls, outbox, counts, partitions, clockWatch } = node.parts;
+    const { turns, calls, outbox, counts, partitions, clockMonitor } = node.parts;
     const timers = node.parts.feature(timersFeature)!.driver.delivery;
     add("dedupe hits", turns.outcomes.dedupeHitCount);
     add("asks that let go", turns.outcomes.abortedCount);
@@ -134,7 +134,7 @@ function mechanismTotals(
     for (const [name, count] of sparedReadsOf(node)) add(name, count);
     add("cold keys read", cold.readCount - cold.branchCount);
     add("cold pages read", cold.branchCount);
-    add("clocks told to be wrong", clockWatch.toldCount);
+    add("clocks told to be wrong", clockMonitor.toldCount);
   }
   return totals;
 }

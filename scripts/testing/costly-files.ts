@@ -27,7 +27,7 @@ const namesByFolder = {
   "features/deploy": ["deploys"],
   "features/documents": ["editor-limits"],
   "features/events": ["stuck-followers"],
-  "features/expiry": ["circles", "cluster"],
+  "features/expiry": ["cluster", "deadlocks"],
   "features/failed-sends": ["bad-release"],
   "features/lost-partitions": ["no-room", "other-halves"],
   "features/memory": ["backlog"],
@@ -86,7 +86,7 @@ const namesByFolder = {
     "reaping",
   ],
   "runtime/scheduler": ["hanging-work"],
-  "runtime/turns": ["circles", "confirmed-terms", "overload", "second-runs"],
+  "runtime/turns": ["confirmed-terms", "deadlock-detector", "overload", "second-runs"],
   simulation: ["seeds"],
   "simulation/judges": ["verdict-watch"],
   state: [

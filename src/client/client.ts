@@ -193,7 +193,7 @@ export class Connection implements NodeLinksEvents {
   readonly #call: Caller["call"];
   readonly #watches: Watches;
   /** Join addresses that belong to another cluster or version, with the reason. */
-  readonly #misfits = new Map<string, string>();
+  readonly #mismatches = new Map<string, string>();
   #opening:
     { resolve: () => void; reject: (error: LatticeError) => void; isOwnNode: boolean } | undefined;
   #openTimer: Timer | undefined;
@@ -347,7 +347,7 @@ export class Connection implements NodeLinksEvents {
     this.#cluster ||= cluster;
     if (cluster === this.#cluster) return;
     const message = `it belongs to cluster "${cluster}", not to "${this.#cluster}"`;
-    this.#misfits.set(link.address, message);
+    this.#mismatches.set(link.address, message);
     throw new LatticeError("incompatible", message);
   }
 
@@ -443,7 +443,7 @@ export class Connection implements NodeLinksEvents {
   #refused(link: NodeLink, { code, message, error }: Refusal): void {
     this.#wasRefused = true;
     if (code === "cluster_mismatch" || code === "protocol_mismatch") {
-      this.#misfits.set(link.address, message);
+      this.#mismatches.set(link.address, message);
     } else if (code === "unauthenticated") {
       if (error) this.#openFailed(error);
       this.#denied(message);
@@ -468,9 +468,9 @@ export class Connection implements NodeLinksEvents {
   /** Fails `connect` early if every join address belongs to another cluster or version. */
   #giveUpIfHopeless(): void {
     const { nodes } = this.#settings;
-    if (!nodes.every((address) => this.#misfits.has(address))) return;
+    if (!nodes.every((address) => this.#mismatches.has(address))) return;
     const why = nodes.map(
-      (address) => `${withoutLogin(address)}: ${this.#misfits.get(address) ?? ""}`,
+      (address) => `${withoutLogin(address)}: ${this.#mismatches.get(address) ?? ""}`,
     );
     this.#openFailed(new LatticeError("incompatible", `connect: ${why.join("; ")}`));
   }

@@ -31,7 +31,7 @@ import {
   type WelcomeMessage,
 } from "../wire/messages.ts";
 import { tokenOf, type Credentials } from "./credentials.ts";
-import { Pulse, type World } from "./pulse.ts";
+import { LivenessProbe, type World } from "./liveness-probe.ts";
 
 /** The time limit for connecting to a node and receiving its welcome. */
 const dialTimeoutMs = 5_000;
@@ -84,7 +84,7 @@ export class NodeLink {
   #node: NodeId = "";
   #channel: MessageChannel | undefined;
   #timer: Timer | undefined;
-  #pulse: Pulse | undefined;
+  #liveness: LivenessProbe | undefined;
   /** End of the back-off, while `resting`. */
   #restsUntil = 0;
   #failures = 0;
@@ -125,12 +125,12 @@ export class NodeLink {
   }
 
   get isStalled(): boolean {
-    return this.#pulse?.isStalled === true;
+    return this.#liveness?.isStalled === true;
   }
 
   /** Whether the node has announced a large frame, which may be the cause of a stall. */
   get isDownloading(): boolean {
-    return this.#pulse?.isDownloading === true;
+    return this.#liveness?.isDownloading === true;
   }
 
   /**
@@ -138,7 +138,7 @@ export class NodeLink {
    * their large frames, so their silence may be a download.
    */
   get isLost(): boolean {
-    return this.#pulse?.isSilent === true && this.protocol >= largeProtocol;
+    return this.#liveness?.isSilent === true && this.protocol >= largeProtocol;
   }
 
   /** Whether the link is being opened and is still worth waiting for. */
@@ -163,7 +163,7 @@ export class NodeLink {
   get standing(): number {
     switch (this.#state) {
       case "ready":
-        if (this.#pulse?.isSilent) return standings.down;
+        if (this.#liveness?.isSilent) return standings.down;
         return this.#isLeaving ? standings.demoted : standings.linked;
       case "opening":
         return this.#isLate ? standings.down : standings.unknown;
@@ -258,12 +258,12 @@ export class NodeLink {
    * @param isUrgent whether a call has missed its deadline
    */
   doubt(isUrgent = false): void {
-    this.#pulse?.doubt(isUrgent);
+    this.#liveness?.doubt(isUrgent);
   }
 
   /** Probes the node if nothing has arrived since the last check. */
   checkQuiet(): void {
-    this.#pulse?.checkQuiet();
+    this.#liveness?.checkQuiet();
   }
 
   /** Sends a message in the frame of the current event loop turn. The link must be ready. */
@@ -297,7 +297,7 @@ export class NodeLink {
     const channel = this.#channel;
     this.#uncheckedBytes += bytes;
     if (channel === undefined || this.#uncheckedBytes < bytesBetweenChecks) return;
-    this.#pulse?.probe(this.#uncheckedBytes);
+    this.#liveness?.probe(this.#uncheckedBytes);
     this.#uncheckedBytes = 0;
     // `drained` is only called for bytes that are in the connection itself.
     channel.flush();
@@ -317,7 +317,7 @@ export class NodeLink {
   /** Closes the link permanently, with a goodbye if it is ready. */
   close(): void {
     this.#timer?.cancel();
-    this.#pulse?.stop();
+    this.#liveness?.stop();
     const wasReady = this.#state === "ready";
     const isOpen = this.isOpenOrOpening;
     this.#state = "closed";
@@ -409,7 +409,7 @@ export class NodeLink {
 
   #receive(message: Message): void {
     if (this.#state === "ready") {
-      this.#pulse?.heard(message, this.inFlightCount > 0);
+      this.#liveness?.heard(message, this.inFlightCount > 0);
       if (message.type === "goodbye") this.#leaving();
       else if (message.type === "renew") this.#renew();
       else if (message.type === "refused") this.#refusedBy(message);
@@ -440,7 +440,7 @@ export class NodeLink {
         return;
       }
       this.#timer?.cancel();
-      this.#watchPulse();
+      this.#watchLiveness();
       this.#node = message.node.id;
       this.#state = "ready";
       this.#failures = 0;
@@ -465,10 +465,10 @@ export class NodeLink {
     this.#channel?.close(closeCodes.normal, "refused");
   }
 
-  #watchPulse(): void {
+  #watchLiveness(): void {
     const channel = this.#channel;
     if (channel === undefined) return;
-    this.#pulse = new Pulse(this.#owner, this.address, channel, (isDead) => {
+    this.#liveness = new LivenessProbe(this.#owner, this.address, channel, (isDead) => {
       if (isDead) this.drop(noAnswer);
       else this.#owner.changed(this);
     });
@@ -476,8 +476,8 @@ export class NodeLink {
 
   #ended(code: number, reason: CloseReason): void {
     this.#timer?.cancel();
-    this.#pulse?.stop();
-    this.#pulse = undefined;
+    this.#liveness?.stop();
+    this.#liveness = undefined;
     this.#channel = undefined;
     if (this.#state === "closed") {
       this.#owner.ended(this, undefined);

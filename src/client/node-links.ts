@@ -12,7 +12,7 @@ import type { Transport } from "../transport/transport.ts";
 import type { Message, WelcomeMessage } from "../wire/messages.ts";
 import type { Credentials } from "./credentials.ts";
 import { NodeLink, type LinkOwner, type Refusal } from "./node-link.ts";
-import { downloadRoundsAtFirst } from "./pulse.ts";
+import { downloadRoundsAtFirst } from "./liveness-probe.ts";
 
 /** The maximum number of links per client. Calls to further nodes are forwarded. */
 const maxLinks = 128;

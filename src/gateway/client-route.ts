@@ -37,7 +37,7 @@ import {
 } from "../wire/http-call.ts";
 import { replyFlags, type CallMessage, type CatalogueEntry } from "../wire/messages.ts";
 import type { AdmittedRequest } from "./authorization.ts";
-import type { HangUps } from "./hang-ups.ts";
+import type { AbandonedCallLimiter } from "./abandoned-call-limiter.ts";
 import { checkMethod } from "./router.ts";
 import { answerWithBeats } from "./slow-answer.ts";
 
@@ -53,7 +53,7 @@ const dearRunMs = 1_000;
 export async function answerClient(
   node: LatticeNode,
   request: AdmittedRequest,
-  hangUps: HangUps,
+  limiter: AbandonedCallLimiter,
   timers: Timers,
 ): Promise<HttpAnswer> {
   checkMethod(request, "POST");
@@ -84,7 +84,7 @@ export async function answerClient(
     return encodeValue(checkValue(outcome, "answer"));
   };
   const answer = isAgreed
-    ? hangUps.limit(turns, { http, path: [functionName] }, serve)
+    ? limiter.limit(turns, { http, path: [functionName] }, serve)
     : Promise.resolve(undefined);
   return answerWithBeats(timers, answer.then(encoded), attempt.beatMs);
 }

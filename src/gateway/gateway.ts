@@ -18,7 +18,7 @@ import { answerExports } from "./admin/forwarded-export.ts";
 import { batchingCalls } from "./call-batches.ts";
 import { answerCall } from "./call-route.ts";
 import { answerClient } from "./client-route.ts";
-import { HangUps } from "./hang-ups.ts";
+import { AbandonedCallLimiter } from "./abandoned-call-limiter.ts";
 import { ConsoleRoute } from "./console-route.ts";
 import { answeringPages } from "./cross-origin.ts";
 import { EventsRoute, isOfEvents } from "./events-route.ts";
@@ -55,12 +55,12 @@ export class Gateway {
     this.#yjs = new YjsRoute(platform);
     const watches = new WatchRoute(platform);
     const events = new EventsRoute(platform);
-    const hangUps = new HangUps(platform.clock);
+    const limiter = new AbandonedCallLimiter(platform.clock);
     this.#add("fn", (node, request) => {
       const { length } = request.path;
       const [first, second = movedTokenSegment] = request.path;
       if (first === httpCallPath && second === movedTokenSegment && length <= 2)
-        return answerClient(node, request, hangUps, platform.timers);
+        return answerClient(node, request, limiter, platform.timers);
       if (isSearch(request)) return answerSearch(node, request);
       if (length !== 2 && length !== 3) {
         const form = "/fn/{function}/{key}/{handler}, with / in a key written as %2F";
@@ -70,7 +70,7 @@ export class Gateway {
       if (isOfEvents(node, request.path)) return events.answer(node, request);
       if (acceptsEvents(request.http)) return watches.follow(node, request);
       if (length === 2) return watches.state(node, request);
-      return hangUps.limit(node.parts.turns, request, () => answerCall(node, request));
+      return limiter.limit(node.parts.turns, request, () => answerCall(node, request));
     });
     this.router.add("webhooks", (request) => this.#webhooks.answer(this.#started, request));
     this.router.add("healthz", (request) => {

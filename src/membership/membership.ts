@@ -22,18 +22,18 @@ import { dampingRules, FlapDamping, type DampingRules } from "./flap-damping.ts"
 import { Gossip } from "./dissemination/gossip.ts";
 import { HardEvidence, type LinkEvidence } from "./detection/hard-evidence.ts";
 import { Healer } from "./dissemination/healer.ts";
-import { IdHolders, type HelloJudgement } from "./id-holders.ts";
+import { DuplicateIdGuard, type HelloJudgement } from "./duplicate-id-guard.ts";
 import { firstStatement, statementOf, isLive, isSound, type Member } from "./member.ts";
 import { MemberTable } from "./member-table.ts";
-import { Pace, probeIntervalMs } from "./detection/pace.ts";
+import { ProbeTiming, probeIntervalMs } from "./detection/probe-timing.ts";
 import { PlacementSet } from "./placement.ts";
 import { Prober } from "./detection/prober.ts";
 import { PushPull, pushPullIntervalMs } from "./dissemination/push-pull.ts";
-import { Relays } from "./detection/relays.ts";
+import { IndirectProbes } from "./detection/indirect-probes.ts";
 import { Sequence } from "./detection/sequence.ts";
 import { Statements } from "./statements.ts";
 import { Suspicions } from "./detection/suspicions.ts";
-import { Verdicts } from "./detection/verdicts.ts";
+import { FailureDetector } from "./detection/failure-detector.ts";
 
 /** How often expired member records, evidence and pings are removed. */
 const upkeepIntervalMs = 10_000;
@@ -59,21 +59,21 @@ export interface MembershipOptions {
 
 export class Membership {
   readonly #sink = new EffectSink();
-  readonly #pace = new Pace();
+  readonly #timing = new ProbeTiming();
   readonly #table: MemberTable;
   readonly #placement: PlacementSet;
   readonly #evidence: HardEvidence;
   readonly #gossip: Gossip;
   readonly #damping: FlapDamping;
   readonly #statements: Statements;
-  readonly #holders: IdHolders;
+  readonly #idGuard: DuplicateIdGuard;
   readonly #clock: ClusterClock;
   readonly #clockProbes: ClockProbes;
   readonly #prober: Prober;
-  readonly #relays: Relays;
+  readonly #indirectProbes: IndirectProbes;
   readonly #pushPull: PushPull;
   readonly #healer: Healer;
-  readonly #verdicts: Verdicts;
+  readonly #failureDetector: FailureDetector;
   #upkeepAt: number;
   #nextTickAt: number;
 
@@ -85,25 +85,32 @@ export class Membership {
     const { self, replicas, damping = dampingRules, random, clock, now } = options;
     const first = soundStatement(self);
     const sink = this.#sink;
-    const pace = this.#pace;
+    const timing = this.#timing;
     const table = new MemberTable({ ...first, statusAt: now }, random);
     const evidence = new HardEvidence({ table, random, sink });
     const gossip = new Gossip({ table, sink });
     const suspicions = new Suspicions();
-    const beliefs = { table, suspicions, evidence, gossip, pace, sink };
+    const beliefs = { table, suspicions, evidence, gossip, timing, sink };
     this.#damping = new FlapDamping(damping, now);
     const statements = new Statements({ ...beliefs, damping: this.#damping });
     const sequence = new Sequence();
     const clockProbes = new ClockProbes({ clock, table, sequence, sink });
-    const probing = { table, statements, gossip, pace, sequence, clockProbes, sink };
+    const probing = { table, statements, gossip, timing, sequence, clockProbes, sink };
     // Random phases, so that nodes started together do not act together.
     const prober = new Prober(probing, now + random() * probeIntervalMs);
-    const relays = new Relays(probing);
+    const indirectProbes = new IndirectProbes(probing);
     this.#pushPull = new PushPull({ table, statements, sink }, now + random() * pushPullIntervalMs);
     this.#healer = new Healer({ table, random, sink }, options.joinAddresses ?? [], now);
-    this.#verdicts = new Verdicts({ prober, relays, suspicions, evidence, statements, sink });
+    this.#failureDetector = new FailureDetector({
+      prober,
+      indirectProbes,
+      suspicions,
+      evidence,
+      statements,
+      sink,
+    });
     this.#placement = new PlacementSet(table, replicas, now);
-    this.#holders = new IdHolders({ table, sink });
+    this.#idGuard = new DuplicateIdGuard({ table, sink });
     this.#table = table;
     this.#evidence = evidence;
     this.#gossip = gossip;
@@ -111,7 +118,7 @@ export class Membership {
     this.#clock = clock;
     this.#clockProbes = clockProbes;
     this.#prober = prober;
-    this.#relays = relays;
+    this.#indirectProbes = indirectProbes;
     this.#upkeepAt = now + upkeepIntervalMs;
     this.#nextTickAt = now;
     gossip.add(first);
@@ -129,7 +136,7 @@ export class Membership {
 
   /** This node's own health score, from 0 (healthy) to 8 (worst). */
   get health(): number {
-    return this.#pace.health;
+    return this.#timing.health;
   }
 
   /** The members that partitions are spread over, sorted by id. */
@@ -145,7 +152,7 @@ export class Membership {
   /** Runs the probes, verdicts, gossip and cleanup that are due. Call it at `nextTickAt`. */
   tick(now: number): readonly MembershipEffect[] {
     if (!this.#table.hasLeft) {
-      this.#verdicts.decideDue(now);
+      this.#failureDetector.decideDue(now);
       this.#prober.startDue(now);
       this.#pushPull.beginDue(now);
       this.#healer.dialDue(now);
@@ -162,7 +169,7 @@ export class Membership {
    * then makes the decisions that it postponed in case replies were still unread.
    */
   polled(now: number): readonly MembershipEffect[] {
-    if (!this.#table.hasLeft) this.#verdicts.decidePostponed(now);
+    if (!this.#table.hasLeft) this.#failureDetector.decidePostponed(now);
     return this.#finish(now);
   }
 
@@ -191,7 +198,7 @@ export class Membership {
       this.#damping.meet(now);
       this.#statements.meet(peer, now);
       this.#table.hear(peer.id, now);
-      this.#holders.linked(peer);
+      this.#idGuard.linked(peer);
       this.#clockProbes.meet(peer.id, now);
       if (this.members.get(peer.id)?.boot === peer.boot) this.#evidence.clear(peer.id);
       // Usually one side starts to compare tables. Nodes that consider each other dead both do,
@@ -213,20 +220,20 @@ export class Membership {
     now: number,
   ): readonly MembershipEffect[] {
     const process = { id: node, boot };
-    this.#holders.unlinked(process);
+    this.#idGuard.unlinked(process);
     const member = this.#table.live(node);
     if (member?.boot === boot && node !== this.self.id && !this.#table.hasLeft) {
       this.#pushPull.end(node);
       if (evidence !== "goodbye") this.#prober.urge(node);
       const hard = evidence === "refused" || evidence === "replaced";
       // An address that was never reached may be wrong, which is no proof of death.
-      if (hard && this.#holders.hasMet(process)) this.#evidence.testify(member, now);
+      if (hard && this.#idGuard.hasMet(process)) this.#evidence.testify(member, now);
     }
     return this.#finish(now);
   }
 
   /**
-   * Decides whether a connecting node may use its node id; see `id-holders.ts`. If the answer is
+   * Decides whether a connecting node may use its node id; see `duplicate-id-guard.ts`. If the answer is
    * `wait`, call again when the link to the id's current holder closes or at `untilAt`. If the
    * newcomer is then accepted, close that link.
    */
@@ -234,13 +241,13 @@ export class Membership {
     newcomer: { readonly id: NodeId; readonly boot: BootId },
     now: number,
   ): { readonly judgement: HelloJudgement; readonly effects: readonly MembershipEffect[] } {
-    const judgement = this.#holders.judge(newcomer, now);
+    const judgement = this.#idGuard.judge(newcomer, now);
     return { judgement, effects: this.#finish(now) };
   }
 
   /** Records the 99th percentile of this node's event-loop delay over about the last second. */
   loopDelay(p99Ms: number): void {
-    this.#pace.loopDelay(p99Ms);
+    this.#timing.loopDelay(p99Ms);
   }
 
   /**
@@ -293,12 +300,12 @@ export class Membership {
       case "ack":
         this.#hearAll(message.updates, from, now);
         this.#prober.ack(from, message.sequence, now);
-        this.#relays.ack(from, message.sequence);
+        this.#indirectProbes.ack(from, message.sequence);
         this.#clockProbes.answered(from, message, now);
         return;
       case "ping-request":
         this.#hearAll(message.updates, from, now);
-        this.#relays.ask(from, message.sequence, message.target, now);
+        this.#indirectProbes.ask(from, message.sequence, message.target, now);
         return;
       case "nack":
         this.#prober.nack(message.sequence);
@@ -333,7 +340,7 @@ export class Membership {
     this.#upkeepAt = now + upkeepIntervalMs;
     this.#table.expire(now);
     this.#evidence.expire(now);
-    this.#holders.expire(now);
+    this.#idGuard.expire(now);
     this.#clockProbes.expire();
   }
 
@@ -349,7 +356,7 @@ export class Membership {
     return Math.min(
       passive,
       this.#upkeepAt,
-      this.#verdicts.dueAt,
+      this.#failureDetector.dueAt,
       this.#prober.startDueAt,
       this.#pushPull.dueAt,
       this.#healer.dueAt,

@@ -23,7 +23,7 @@ import {
   statementOf,
   type Member,
 } from "./member.ts";
-import type { Pace } from "./detection/pace.ts";
+import type { ProbeTiming } from "./detection/probe-timing.ts";
 import { compareIncarnations, comparePrecedence, refutationsMax } from "./precedence.ts";
 import { sameDamping, type FlapDamping } from "./flap-damping.ts";
 import type { Gossip } from "./dissemination/gossip.ts";
@@ -35,7 +35,7 @@ interface StatementParts {
   readonly suspicions: Suspicions;
   readonly evidence: HardEvidence;
   readonly gossip: Gossip;
-  readonly pace: Pace;
+  readonly timing: ProbeTiming;
   readonly damping: FlapDamping;
   readonly sink: EffectSink;
 }
@@ -232,9 +232,9 @@ export class Statements {
   }
 
   #refute(accusation: MemberUpdate, now: number): void {
-    const { table, pace, damping, sink } = this.#parts;
+    const { table, timing, damping, sink } = this.#parts;
     const refutations = accusation.refutations + 1;
-    pace.changeHealth(1);
+    timing.changeHealth(1);
     sink.add({ type: "refuted", refutations, accuser: accusation.from });
     this.#replaceSelf({ ...table.self, ...damping.at(now), refutations }, now);
   }

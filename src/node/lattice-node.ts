@@ -357,7 +357,7 @@ export class LatticeNode {
     const owners = [...this.#parts.partitions.held()].flatMap(([, one]) => one.standing.owners);
     const boots = owners.filter((owner) => nodeOf(owner) === node).map(bootOf);
     this.#parts.cluster.forget(node, Math.max(0, ...boots));
-    this.#parts.feature(lostPartitionsFeature)?.refounder.begin(false);
+    this.#parts.feature(lostPartitionsFeature)?.partitionRecovery.begin(false);
     if (mayLoseDecisions)
       this.#parts.foundation.platform.logger.warn(lostDecisionsWarning, { forgotten: node });
   }

@@ -23,7 +23,7 @@ import { limits } from "../model/limits.ts";
 import { hybridTimeToMs } from "../model/time.ts";
 import { sharesWithinKeys } from "../model/memory-shares.ts";
 import type { NodeIdentity, RefusedMessage, FunctionsMessage } from "../wire/messages.ts";
-import { Addresses } from "../runtime/calls/addresses.ts";
+import { AddressCache } from "../runtime/calls/address-cache.ts";
 import { HookLists, type Hooks } from "../runtime/hooks.ts";
 import { Attempts } from "../runtime/calls/attempts.ts";
 import { CallServer } from "../runtime/calls/call-server.ts";
@@ -49,18 +49,18 @@ import { aliveNodes } from "../runtime/cluster/living.ts";
 import { welcomeFor, type LocalIdentity } from "../runtime/links/handshake.ts";
 import type { LinkEvents } from "../runtime/links/link-events.ts";
 import { Links } from "../runtime/links/links.ts";
-import { SilenceWatch } from "../runtime/links/silence-watch.ts";
-import { StallWatch } from "../runtime/links/stall-watch.ts";
-import { MemoryWatch } from "../runtime/partitions/memory-watch.ts";
-import { Announcer } from "../runtime/diagnostics/announcer.ts";
-import { ClockWatch } from "../runtime/diagnostics/clock-watch.ts";
+import { SilentLinkDetector } from "../runtime/links/silent-link-detector.ts";
+import { StalledLinkDetector } from "../runtime/links/stalled-link-detector.ts";
+import { MemoryPressureMonitor } from "../runtime/partitions/memory-pressure-monitor.ts";
+import { EventPublisher } from "../runtime/diagnostics/event-publisher.ts";
+import { ClockSkewMonitor } from "../runtime/diagnostics/clock-skew-monitor.ts";
 import { EventLog } from "../runtime/diagnostics/event-log.ts";
-import { PartitionNews } from "../runtime/diagnostics/partition-news.ts";
+import { RoleChangeReporter } from "../runtime/diagnostics/role-change-reporter.ts";
 import { ReplicationWatch } from "../runtime/diagnostics/replication-watch.ts";
 import type { NodeFoundation } from "./node-foundation.ts";
 import type { NodeSettings } from "./options.ts";
 import { EntityStore } from "../runtime/partitions/entity-store.ts";
-import { PeerBook } from "../runtime/partitions/peer-book.ts";
+import { PeerStatusTable } from "../runtime/partitions/peer-status-table.ts";
 import type { PartitionEvents } from "../runtime/partitions/partition-events.ts";
 import { Partitions } from "../runtime/partitions/partitions.ts";
 import { RunningHandlers } from "../runtime/partitions/running-handlers.ts";
@@ -97,14 +97,14 @@ export class NodeParts {
   readonly hooks = new HookLists();
   /** The hooks of each feature installed on this node. */
   readonly features = new Map<Feature, Hooks>();
-  readonly addresses: Addresses;
-  readonly peers: PeerBook;
+  readonly addresses: AddressCache;
+  readonly peers: PeerStatusTable;
   readonly links: Links;
   readonly format: ClusterFormat;
   readonly upgrade: UpgradeTime;
   readonly fence: GenerationFence;
-  readonly silence: SilenceWatch;
-  readonly stalls: StallWatch;
+  readonly silentLinks: SilentLinkDetector;
+  readonly stalledLinks: StalledLinkDetector;
   readonly cluster: ClusterDriver;
   readonly routes: Routes;
   readonly primaries: Primaries;
@@ -122,7 +122,7 @@ export class NodeParts {
   readonly caller: NodeCaller;
   readonly commits: CommitNotifier;
   readonly outbox: OutboxDelivery;
-  readonly memory: MemoryWatch;
+  readonly memory: MemoryPressureMonitor;
   readonly clients: ClientSessions;
   /** The calls in flight from other nodes, by the node that sent them. */
   readonly callsByPeer = new Map<NodeId, ConnectionCalls>();
@@ -146,10 +146,10 @@ export class NodeParts {
   readonly housekeeping: Housekeeping;
   readonly pacer: Pacer;
   readonly walkPacer: Pacer;
-  readonly events: Announcer;
-  readonly news: PartitionNews;
+  readonly events: EventPublisher;
+  readonly roleChanges: RoleChangeReporter;
   readonly replicationWatch: ReplicationWatch;
-  readonly clockWatch: ClockWatch;
+  readonly clockMonitor: ClockSkewMonitor;
   /** This node's estimate of the cluster's time. */
   readonly clusterClock: ClusterClock;
   /** Whether a link to another node has ever been up. */
@@ -170,20 +170,20 @@ export class NodeParts {
     this.self = processId(identity.id, identity.boot);
     this.#acksDefault = settings.acks ?? majority(settings.replicas);
     this.registry = new Registry(settings.functions, settings.auth === undefined);
-    this.addresses = new Addresses(settings.partitionCount);
+    this.addresses = new AddressCache(settings.partitionCount);
     this.scheduler = new Scheduler(platform.timers, this.clusterNow);
     const { housekeepingMs } = settings.buggify ?? {};
     this.housekeeping = new Housekeeping(this.scheduler, this.clusterNow, housekeepingMs);
     this.pacer = new Pacer(platform.clock, platform.timers);
     this.walkPacer = new Pacer(platform.clock, platform.timers, { givesWholeSlices: true });
     this.events = this.#makeEvents();
-    this.news = new PartitionNews(this.events);
+    this.roleChanges = new RoleChangeReporter(this.events);
     // Start after the disk's watermark: with a wall clock that was set back, every call would be
     // refused as too late.
     const lagMs = settings.buggify?.watermarkLagMs ?? limits.watermarkLagMs;
     const startsAt = Math.max(platform.clock.wallNow(), (foundation.disk?.watermark ?? 0) + lagMs);
     this.clusterClock = new ClusterClock(platform.clock.now(), startsAt);
-    this.clockWatch = this.#makeClockWatch();
+    this.clockMonitor = this.#makeClockMonitor();
     this.replicationWatch = this.#makeReplicationWatch();
     this.links = this.#makeLinks();
     this.format = new ClusterFormat({
@@ -191,13 +191,13 @@ export class NodeParts {
       links: this.links,
       buggify: settings.buggify,
     });
-    this.peers = new PeerBook(
+    this.peers = new PeerStatusTable(
       this.self,
       () => platform.clock.now(),
       (node) => this.links.link(node)?.dataHeardAt,
     );
-    this.silence = this.#watchSilence();
-    this.stalls = new StallWatch(foundation.platform, this.links);
+    this.silentLinks = this.#makeSilentLinks();
+    this.stalledLinks = new StalledLinkDetector(foundation.platform, this.links);
     const known = foundation.disk?.owner?.members ?? [];
     this.cluster = new ClusterDriver({
       platform,
@@ -376,7 +376,7 @@ export class NodeParts {
     this.cluster.start();
     this.bootstrap.start();
     this.partitions.start();
-    this.silence.start();
+    this.silentLinks.start();
     if (this.events.isHeard) this.replicationWatch.start();
   }
 
@@ -407,7 +407,7 @@ export class NodeParts {
 
   /** Tells a node whether it should slow down its calls for this one. */
   tellIfBehind(node: NodeId): void {
-    const { isBehind } = this.partitions.intake;
+    const { isBehind } = this.partitions.backpressure;
     this.links.send(node, "data", { type: "behind", isBehind });
   }
 
@@ -445,20 +445,20 @@ export class NodeParts {
     return [...this.cluster.members.values()].filter(isLive);
   }
 
-  #makeEvents(): Announcer {
+  #makeEvents(): EventPublisher {
     const { platform, feed, defects } = this.foundation;
     const log = new EventLog(this.scheduler, platform.logger);
-    const events = new Announcer(platform.clock, log, feed);
+    const events = new EventPublisher(platform.clock, log, feed);
     defects.onTold = (defect) => {
       events.tell({ type: "defect", ...defect });
     };
     return events;
   }
 
-  #makeClockWatch(): ClockWatch {
+  #makeClockMonitor(): ClockSkewMonitor {
     const { platform, identity } = this.foundation;
     const { clusterClock, events } = this;
-    return new ClockWatch({ self: identity.id, clock: platform.clock, clusterClock, events });
+    return new ClockSkewMonitor({ self: identity.id, clock: platform.clock, clusterClock, events });
   }
 
   #makeReplicationWatch(): ReplicationWatch {
@@ -483,7 +483,7 @@ export class NodeParts {
       admit: (greeting) => {
         const { node, features } = greeting;
         const refused =
-          this.stalls.refusalFor(node) ??
+          this.stalledLinks.refusalFor(node) ??
           this.#refuseOrigin(node, features) ??
           this.format.admit(greeting);
         if (refused !== undefined) return refused;
@@ -526,9 +526,9 @@ export class NodeParts {
     });
   }
 
-  #watchMemory(): MemoryWatch {
+  #watchMemory(): MemoryPressureMonitor {
     const { platform, identity } = this.foundation;
-    return new MemoryWatch({
+    return new MemoryPressureMonitor({
       self: identity.id,
       memory: platform.memory,
       events: this.events,
@@ -548,9 +548,9 @@ export class NodeParts {
     });
   }
 
-  #watchSilence(): SilenceWatch {
+  #makeSilentLinks(): SilentLinkDetector {
     const { scheduler: timers, links, peers } = this;
-    return new SilenceWatch({
+    return new SilentLinkDetector({
       clock: this.foundation.platform.clock,
       timers,
       links,

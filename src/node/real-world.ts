@@ -12,7 +12,7 @@ import type { FeatureOptions } from "../runtime/feature.ts";
 import { InheritedSocket } from "../transport/node/inherited-socket.ts";
 import { Visits } from "../transport/node/visits.ts";
 import type { WebSocketTransport } from "../transport/node/websocket-transport.ts";
-import { IdleWatch } from "./idle-watch.ts";
+import { IdleShutdown } from "./idle-shutdown.ts";
 import type { LatticeNode } from "./lattice-node.ts";
 import { launchNode } from "./launch.ts";
 import { certificateOf, nodeTransport } from "./node-transport.ts";
@@ -75,7 +75,7 @@ export async function launchRealNode(
     gateway.open(node);
     // The connection that woke the node has been waiting, and can now be served.
     inherited?.open();
-    if (idle && use) new IdleWatch(node, idle, use).start();
+    if (idle && use) new IdleShutdown(node, idle, use).start();
     return { node, transport };
   } catch (error) {
     inherited?.close();

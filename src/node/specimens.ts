@@ -46,7 +46,7 @@ import { Place as BacklogPlace, CallerLine } from "../runtime/turns/backlog.ts";
 import { EntityAddress } from "../runtime/turns/entity-address.ts";
 import { EntityQueue, Line } from "../runtime/turns/entity-queue.ts";
 import { KeyWait, WaitLock } from "../runtime/turns/key-waits.ts";
-import { RootLine } from "../runtime/turns/root-lines.ts";
+import { TransactionQueue } from "../runtime/turns/transaction-queues.ts";
 import { Turn, TurnExtras } from "../runtime/turns/turn.ts";
 import { StateCommit } from "../state/commit.ts";
 import { CausalVector } from "../state/crdt/causal-vector.ts";
@@ -128,7 +128,7 @@ const transient = [
   Line,
   KeyWait,
   WaitLock,
-  RootLine,
+  TransactionQueue,
   Turn,
   TurnExtras,
   StateCommit,

@@ -35,7 +35,7 @@ export function compare(s: PartitionState, share: number | undefined, now: numbe
   stepComparison(s, now);
   if (s.comparison === undefined) return;
   const message = { type: "compare", term: leadership.term, position, share } as const;
-  for (const { process } of links) s.outlet.send(process, message);
+  for (const { process } of links) s.effects.send(process, message);
 }
 
 export function onCompare(
@@ -107,7 +107,7 @@ function sendDigest(s: PartitionState, leadership: Leadership, checksum: Checksu
   const message = { type: "digest", term: leadership.term, position, digest, content } as const;
   for (const { process, acked, sent } of leadership.links()) {
     if (acked < 0 || sent < position) continue;
-    s.outlet.send(process, message);
+    s.effects.send(process, message);
     leadership.tellSetsDropped(process);
   }
 }

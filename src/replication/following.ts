@@ -27,7 +27,7 @@ type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { t
  */
 export function answersStale(s: PartitionState, from: ProcessId, term: Term): boolean {
   if (compareTerms(term, s.promised) >= 0) return false;
-  s.outlet.send(from, { type: "stale", standing: s.standing() });
+  s.effects.send(from, { type: "stale", standing: s.standing() });
   return true;
 }
 
@@ -49,7 +49,7 @@ export function onSnapshot(
   const { copy } = s;
   const goesOn = copy !== undefined && sameTerm(copy.synced, term);
   if (goesOn && image.position < copy.position) {
-    s.outlet.send(from, { type: "ack", term, position: copy.position });
+    s.effects.send(from, { type: "ack", term, position: copy.position });
     return;
   }
   if (!canInstall(copy, image)) {
@@ -58,7 +58,7 @@ export function onSnapshot(
     return;
   }
   install(s, image);
-  s.outlet.send(from, { type: "ack", term, position: image.position });
+  s.effects.send(from, { type: "ack", term, position: image.position });
   if (s.fork !== undefined && !goesOn) flushFork(s, now);
 }
 
@@ -76,9 +76,9 @@ function install(s: PartitionState, image: CopyImage): void {
   s.needAt = -Infinity;
   s.infers = twoAreEnough(copy.owners, s.self, copy.synced.process);
   if (s.infers) copy.advance(copy.position + 1, touched);
-  if (replaced) s.outlet.emit({ type: "replaced" });
-  else if (touched.length > 0) s.outlet.emit({ type: "committed", entities: touched });
-  s.outlet.emit({ type: "owners-changed", owners: copy.owners });
+  if (replaced) s.effects.emit({ type: "replaced" });
+  else if (touched.length > 0) s.effects.emit({ type: "committed", entities: touched });
+  s.effects.emit({ type: "owners-changed", owners: copy.owners });
 }
 
 /** Handles a primary's delta, which extends this process's copy by one position (rule 3). */
@@ -102,7 +102,7 @@ export function onDelta(
   follow(s, from, now);
   if (position === copy.position + 1) extend(s, copy, message, now);
   if (message.sync) s.disk.ask(copy.at);
-  s.outlet.send(from, { type: "ack", term, position: copy.position });
+  s.effects.send(from, { type: "ack", term, position: copy.position });
 }
 
 /**
@@ -135,7 +135,7 @@ function extend(
     s.infers = twoAreEnough(copy.owners, s.self, term.process);
     s.excluded = false;
     if (s.isOwner) s.dropAt = Infinity;
-    s.outlet.emit({ type: "owners-changed", owners: copy.owners });
+    s.effects.emit({ type: "owners-changed", owners: copy.owners });
   } else if (watermark !== undefined) copy.appendWatermark(watermark);
   else copy.appendBarrier();
   learnCommitted(s, s.infers ? position + 1 : committed, now);
@@ -169,7 +169,7 @@ export function tellSynced(s: PartitionState): void {
   if (holds === undefined || s.leadership !== undefined || !sameTerm(holds.synced, s.promised))
     return;
   const { synced: term, position } = holds;
-  s.outlet.send(term.process, { type: "synced", term, position });
+  s.effects.send(term.process, { type: "synced", term, position });
 }
 
 /**
@@ -253,7 +253,7 @@ export function dropCopy(s: PartitionState): void {
   s.rebaseFork(true);
   s.drop();
   s.infers = false;
-  s.outlet.emit({ type: "replaced" });
+  s.effects.emit({ type: "replaced" });
 }
 
 export function learnCommitted(s: PartitionState, count: number, now: number): void {
@@ -277,7 +277,7 @@ export function learnCommitted(s: PartitionState, count: number, now: number): v
     );
     return;
   }
-  if (touched.length > 0) s.outlet.emit({ type: "committed", entities: touched });
+  if (touched.length > 0) s.effects.emit({ type: "committed", entities: touched });
 }
 
 /** Reports that this copy has diverged, and requests a full snapshot. */
@@ -288,7 +288,7 @@ export function replaceCopy(
   now: number,
 ): void {
   if (s.copy === undefined || now < s.needAt) return;
-  s.outlet.emit(why);
+  s.effects.emit(why);
   need(s, from, { term: s.copy.synced, have: undefined }, now);
 }
 
@@ -316,5 +316,5 @@ function need(
 ): void {
   if (now < s.needAt) return;
   s.needAt = now + timing.resyncMs;
-  s.outlet.send(from, { type: "need", ...wish });
+  s.effects.send(from, { type: "need", ...wish });
 }

@@ -32,7 +32,7 @@ export function flushFork(s: PartitionState, now: number): void {
   if (s.primary !== "" && peers.reachable(s.primary)) {
     // The primary's snapshot will tell what has become of the log.
     if (s.fork.dependsOnLog) s.hello(s.primary);
-    else s.outlet.send(s.primary, { type: "forked", commits: s.fork.chunk(false) });
+    else s.effects.send(s.primary, { type: "forked", commits: s.fork.chunk(false) });
     return;
   }
   for (const process of presentProcesses(s.table, s.self, peers)) s.hello(process);
@@ -87,7 +87,7 @@ export function onForked(
 export function onMerged(s: PartitionState, commits: readonly CommitId[], now: number): void {
   if (s.fork === undefined) return;
   const count = s.fork.merged(commits);
-  if (count > 0) s.outlet.emit({ type: "fork-merged", commits: count });
+  if (count > 0) s.effects.emit({ type: "fork-merged", commits: count });
   if (s.fork.commitCount > 0) flushFork(s, now);
   else if (s.degraded === undefined) {
     s.fork = undefined;

@@ -14,7 +14,7 @@ import type { Role, Serving } from "./effect.ts";
 import { Fork } from "./copy/fork.ts";
 import type { Handover } from "./primary/handover.ts";
 import type { ReplicaOptions } from "./options.ts";
-import { Outlet } from "./outlet.ts";
+import { EffectBuffer } from "./effect-buffer.ts";
 import { OwnDisk } from "./copy/journal.ts";
 import { disksDecide, everyOwner, mayAgree, voiceOf } from "./owner-sets.ts";
 import type { Leadership } from "./primary/leadership.ts";
@@ -33,7 +33,7 @@ export interface Comparison {
 export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly options: ReplicaOptions<E>;
   readonly self: ProcessId;
-  readonly outlet = new Outlet();
+  readonly effects = new EffectBuffer();
   readonly disk: OwnDisk;
   table: readonly NodeId[];
 
@@ -241,7 +241,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   hello(to: ProcessId): void {
-    if (to !== this.self) this.outlet.send(to, { type: "hello", standing: this.standing() });
+    if (to !== this.self) this.effects.send(to, { type: "hello", standing: this.standing() });
   }
 
   see(term: Term | undefined): void {
@@ -290,7 +290,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   rebaseFork(givesUp: boolean): void {
     if (this.fork === undefined || this.copy === undefined) return;
     const entities = this.fork.rebase(this.copy, givesUp, () => forkWriter(this.options.random));
-    if (entities.length > 0) this.outlet.emit({ type: "fork-rebased", entities });
+    if (entities.length > 0) this.effects.emit({ type: "fork-rebased", entities });
   }
 
   /** Updates `cutOffSince`. Only the failure detector decides this, never the speed of a peer. */

@@ -112,10 +112,10 @@ export class Reads {
 
 /** Confirms `waiter` once a majority has shown, after this call, that no higher term exists. */
 export function confirmTerm(s: PartitionState, waiter: Waiter, now: number): void {
-  const { leadership, outlet, handover } = s;
+  const { leadership, effects, handover } = s;
   if (leadership !== undefined && s.degraded === undefined && handover?.isUnderWay !== true) {
-    leadership.waitForTerm(waiter, outlet, now);
+    leadership.waitForTerm(waiter, effects, now);
     return;
   }
-  outlet.emit({ type: "confirmation", token: waiter.token, outcome: { type: "indeterminate" } });
+  effects.emit({ type: "confirmation", token: waiter.token, outcome: { type: "indeterminate" } });
 }

@@ -30,8 +30,8 @@ export function refound(
   s.remembered = undefined;
   s.dropAt = Infinity;
   beginLeadership(s, s.adopt(copy), now);
-  s.outlet.emit({ type: "replaced" });
-  s.outlet.emit({ type: "owners-changed", owners: copy.owners });
+  s.effects.emit({ type: "replaced" });
+  s.effects.emit({ type: "owners-changed", owners: copy.owners });
   for (const process of others) s.hello(process);
   lead(s, now);
   moveOwners(s, now);
@@ -69,7 +69,7 @@ export function supersede(s: PartitionState, by: ProcessId, now: number): void {
   s.election = undefined;
   s.comparison = undefined;
   s.attemptAt = s.forkAt = s.dropAt = Infinity;
-  s.outlet.emit({ type: "replaced" });
+  s.effects.emit({ type: "replaced" });
 }
 
 /** Drops a superseded copy and its fork, and asks for a copy of the new epoch. */
@@ -81,6 +81,6 @@ export function discard(s: PartitionState): void {
   s.fork = undefined;
   s.needsLeap = false;
   s.drop();
-  s.outlet.emit({ type: "replaced" });
+  s.effects.emit({ type: "replaced" });
   s.hello(by);
 }

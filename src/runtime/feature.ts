@@ -8,7 +8,7 @@ import type { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId } from "../model/ids.ts";
 import type { Compute } from "../platform/compute.ts";
 import type { Buggify } from "./buggify.ts";
-import type { Addresses } from "./calls/addresses.ts";
+import type { AddressCache } from "./calls/address-cache.ts";
 import type { NodeCaller } from "./calls/node-caller.ts";
 import type { NodeRequests } from "./calls/node-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
@@ -17,7 +17,7 @@ import type { ClusterFormat } from "./cluster/cluster-format.ts";
 import type { UpgradeTime } from "./cluster/upgrade-time.ts";
 import type { GenerationFence } from "./cluster/generation.ts";
 import type { Routes } from "./cluster/routes.ts";
-import type { Announcer } from "./diagnostics/announcer.ts";
+import type { EventPublisher } from "./diagnostics/event-publisher.ts";
 import type { Defects } from "./diagnostics/defects.ts";
 import type { NodeDisk } from "./disk/node-disk.ts";
 import type { CodeSwitch } from "./registry/next-code.ts";
@@ -26,7 +26,7 @@ import type { BackgroundAsks } from "./outbox/background-asks.ts";
 import type { OutboxDelivery } from "./outbox/outbox-delivery.ts";
 import type { Operations } from "./operations.ts";
 import type { DormantKeys } from "./partitions/dormant-keys.ts";
-import type { MemoryWatch } from "./partitions/memory-watch.ts";
+import type { MemoryPressureMonitor } from "./partitions/memory-pressure-monitor.ts";
 import type { Partitions } from "./partitions/partitions.ts";
 import type { Housekeeping } from "./scheduler/housekeeping.ts";
 import type { Pacer } from "./scheduler/pacer.ts";
@@ -84,7 +84,7 @@ export interface Runtime extends TurnServices {
   /** Paces walks over keys. They have a slice of their own, so that busy tasks cannot starve them. */
   readonly walkPacer: Pacer;
 
-  readonly addresses: Addresses;
+  readonly addresses: AddressCache;
   /**
    * Runs handlers, and the feature's own changes (`runInternal`), on keys whose primary is this
    * node.
@@ -113,7 +113,7 @@ export interface Runtime extends TurnServices {
   readonly background: Pick<BackgroundAsks, "hasRecords" | "changed" | "end">;
   /** The sends that this node has yet to deliver. */
   readonly outbox: Pick<OutboxDelivery, "heapBytes" | "unanswered">;
-  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level" | "keptShare">;
+  readonly memory: Pick<MemoryPressureMonitor, "fullOwner" | "isTight" | "level" | "keptShare">;
   /** Keeps the current images of cold keys readable until the returned function is called. */
   readonly pinLog: () => (() => void) | undefined;
   readonly compute: Compute;
@@ -155,7 +155,7 @@ export interface Runtime extends TurnServices {
   readonly fatal: (error: LatticeError) => void;
 
   /** Publishes diagnostic events for operators. */
-  readonly events: Pick<Announcer, "tell">;
+  readonly events: Pick<EventPublisher, "tell">;
   /** Catches and reports exceptions of background work. */
   readonly defects: Defects;
   readonly buggify: Buggify;

@@ -227,7 +227,7 @@ export type PartitionMessage =
 
 /**
  * Two cluster times, in milliseconds, that determine how long calls are remembered for
- * deduplication (`replication/primary/call-memory.ts`). Neither ever decreases.
+ * deduplication (`replication/primary/dedupe-retention.ts`). Neither ever decreases.
  */
 export interface Watermark {
   /**

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { retransmitLimit } from "../../src/membership/dissemination/gossip.ts";
-import { Pace } from "../../src/membership/detection/pace.ts";
+import { ProbeTiming } from "../../src/membership/detection/probe-timing.ts";
 import { watchedBy } from "../../src/membership/detection/prober.ts";
 import { pushPullFactor } from "../../src/membership/dissemination/push-pull.ts";
 import { Suspicions } from "../../src/membership/detection/suspicions.ts";
@@ -55,40 +55,40 @@ test("a probe's timeout follows the round trips within bounds and the node's own
       [200, 1, 1600],
     ],
     (roundTripMs, health) => {
-      const pace = new Pace();
-      pace.answered(roundTripMs);
-      pace.changeHealth(health);
-      assert.equal(pace.periodMs, 1000 * (health + 1));
-      assert.equal(pace.relayMs, (0.8 * pace.timeoutMs) / (health + 1));
-      return pace.timeoutMs;
+      const timing = new ProbeTiming();
+      timing.answered(roundTripMs);
+      timing.changeHealth(health);
+      assert.equal(timing.periodMs, 1000 * (health + 1));
+      assert.equal(timing.relayMs, (0.8 * timing.timeoutMs) / (health + 1));
+      return timing.timeoutMs;
     },
   );
 });
 
 test("one outlier among a hundred round trips changes nothing, and old ones are forgotten", () => {
-  const pace = new Pace();
-  pace.answered(300);
-  for (let count = 0; count < 98; count++) pace.answered(1);
-  pace.answered(400);
-  assert.equal(pace.timeoutMs, 1200);
-  for (let count = 0; count < 100; count++) pace.answered(150);
-  assert.equal(pace.timeoutMs, 600);
+  const timing = new ProbeTiming();
+  timing.answered(300);
+  for (let count = 0; count < 98; count++) timing.answered(1);
+  timing.answered(400);
+  assert.equal(timing.timeoutMs, 1200);
+  for (let count = 0; count < 100; count++) timing.answered(150);
+  assert.equal(timing.timeoutMs, 600);
 });
 
 test("health stays within 0 and 8, and a slow event loop counts against it", () => {
-  const pace = new Pace();
-  pace.changeHealth(-1);
-  assert.equal(pace.health, 0);
-  pace.loopDelay(250);
-  assert.equal(pace.health, 0);
-  pace.loopDelay(251);
-  assert.equal(pace.health, 1);
-  pace.loopDelay(1001);
-  assert.equal(pace.health, 4);
-  pace.changeHealth(20);
-  assert.equal(pace.health, 8);
-  pace.changeHealth(-1);
-  assert.equal(pace.health, 7);
+  const timing = new ProbeTiming();
+  timing.changeHealth(-1);
+  assert.equal(timing.health, 0);
+  timing.loopDelay(250);
+  assert.equal(timing.health, 0);
+  timing.loopDelay(251);
+  assert.equal(timing.health, 1);
+  timing.loopDelay(1001);
+  assert.equal(timing.health, 4);
+  timing.changeHealth(20);
+  assert.equal(timing.health, 8);
+  timing.changeHealth(-1);
+  assert.equal(timing.health, 7);
 });
 
 test("news is retold often enough to reach everybody, and to all others in small clusters", () => {

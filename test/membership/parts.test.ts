@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EffectSink } from "../../src/membership/effects.ts";
 import { Gossip, newsCountMax } from "../../src/membership/dissemination/gossip.ts";
-import { IdHolders } from "../../src/membership/id-holders.ts";
+import { DuplicateIdGuard } from "../../src/membership/duplicate-id-guard.ts";
 import { digestPart, type Member } from "../../src/membership/member.ts";
 import { MemberTable } from "../../src/membership/member-table.ts";
 import { PlacementSet } from "../../src/membership/placement.ts";
@@ -228,9 +228,9 @@ test("a newcomer is judged by what is known of its id", () => {
   const judge = (id: string, boot: number, { self, record, linkedBoot }: Known): string => {
     const table = tableOf([member("me", { boot: 7, ...self })]);
     if (record !== undefined) table.put(member("x", record));
-    const holders = new IdHolders({ table, sink: new EffectSink() });
-    if (linkedBoot !== undefined) holders.linked({ id: "x", boot: linkedBoot });
-    const judgement = holders.judge({ id, boot }, 1000);
+    const idGuard = new DuplicateIdGuard({ table, sink: new EffectSink() });
+    if (linkedBoot !== undefined) idGuard.linked({ id: "x", boot: linkedBoot });
+    const judgement = idGuard.judge({ id, boot }, 1000);
     if (judgement.type !== "refuse") return judgement.type;
     return `${judgement.code} ${judgement.rememberedBoot}`;
   };

@@ -12,7 +12,7 @@ import { timersFeature } from "../../src/features/timers/feature.ts";
 import { MetricsPage } from "../../src/gateway/metrics.ts";
 import { doctorOf } from "../../src/gateway/views/doctor.ts";
 import { allFeatures } from "../../src/node/features.ts";
-import { IdleWatch } from "../../src/node/idle-watch.ts";
+import { IdleShutdown } from "../../src/node/idle-shutdown.ts";
 import { anybody } from "../../src/runtime/clients/access.ts";
 import type { Feature } from "../../src/runtime/feature.ts";
 import { whyBusy } from "../../src/testing/why-busy.ts";
@@ -139,7 +139,7 @@ test("a new feature is shown to operators, and its work delays settling and slee
     printerFeature,
   ]);
   const afterMs = 1_000;
-  new IdleWatch(node, { afterMs }, { visits: new Visits(afterMs), callCount: 0 }).start();
+  new IdleShutdown(node, { afterMs }, { visits: new Visits(afterMs), callCount: 0 }).start();
   await cluster.sleep(20 * afterMs);
   assert.equal(node.status().leaving, false);
   assert.match(whyBusy([node]) ?? "", /has pages to print/);

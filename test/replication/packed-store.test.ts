@@ -6,7 +6,7 @@ import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import { putBack } from "../../src/replication/keys/packing.ts";
 import { PackedStore } from "../../src/replication/keys/packed-store.ts";
-import { CallMemory } from "../../src/replication/primary/call-memory.ts";
+import { DedupeRetention } from "../../src/replication/primary/dedupe-retention.ts";
 import { passivate } from "../../src/replication/copy/eviction.ts";
 import { Replay } from "../../src/replication/copy/replay.ts";
 import type { EntityFactory } from "../../src/replication/replicated-entity.ts";
@@ -147,7 +147,7 @@ test("a large partition is compacted in slices, while its entities wake, change 
 });
 
 test("the expired call records of many entities are dropped in slices", () => {
-  const calls = new CallMemory<Entity>();
+  const calls = new DedupeRetention<Entity>();
   for (let at = 0; at < 2 * limits.sliceKeys + 1; at++) {
     const entity = { retryBytes: 1, expireCalls: () => (entity.retryBytes = 0) };
     calls.note(`counter/${at}`, { retryBytes: 0, committed: entity } as never);

@@ -2,19 +2,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Acks } from "../../src/model/acks.ts";
-import { Outlet } from "../../src/replication/outlet.ts";
+import { EffectBuffer } from "../../src/replication/effect-buffer.ts";
 import { Waiters, type Movement } from "../../src/replication/primary/waiters.ts";
 
 function waiting(...acks: readonly Acks[]) {
   const waiters = new Waiters();
-  const outlet = new Outlet();
+  const effects = new EffectBuffer();
   for (const each of acks) waiters.add(5, { acks: each, token: each, deadlineAt: 2_000 });
   return {
     waiters,
     /** Who is told at this time that the outcome is unknown. */
     givenUp: (now: number, movement: Movement): unknown[] => {
-      waiters.expire(now, outlet, movement);
-      return outlet
+      waiters.expire(now, effects, movement);
+      return effects
         .take()
         .flatMap((effect) => (effect.type === "confirmation" ? [effect.token] : []));
     },

@@ -11,7 +11,7 @@ import { pause } from "../../src/platform/pause.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 import { NodeCall } from "../../src/runtime/calls/node-call.ts";
 import { Access, ofNodes } from "../../src/runtime/clients/access.ts";
-import { PeerBook } from "../../src/runtime/partitions/peer-book.ts";
+import { PeerStatusTable } from "../../src/runtime/partitions/peer-status-table.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import { Replica } from "../../src/replication/replica.ts";
 import { partitionOf } from "../../src/ring/partition.ts";
@@ -170,7 +170,7 @@ test("nobody leaves before the owners who stay know that they are enough", async
 test("a follower that refuses a leap asks its primary, which may have promised it already", () => {
   const [primary, self, candidate] = ["a#1", "b#1", "c#1"];
   const now = (): number => 0;
-  const peers = new PeerBook(self, now, now);
+  const peers = new PeerStatusTable(self, now, now);
   for (const process of [primary, candidate]) peers.linkUp(process);
   const follower = Replica.absent<Entity>({
     partition: 0,

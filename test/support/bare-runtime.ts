@@ -1,6 +1,6 @@
 /** Turns with the hooks of all features, but without a cluster around them: no commit is announced. */
 import { allFeatures } from "../../src/node/features.ts";
-import { Addresses } from "../../src/runtime/calls/addresses.ts";
+import { AddressCache } from "../../src/runtime/calls/address-cache.ts";
 import { Defects } from "../../src/runtime/diagnostics/defects.ts";
 import type { Feature, Runtime } from "../../src/runtime/feature.ts";
 import { HookLists, type Hooks } from "../../src/runtime/hooks.ts";
@@ -28,7 +28,7 @@ export function bareRuntime(
     scheduler: new Scheduler(timers, clusterNow),
     turns: new Turns(services, hooks),
     operations: hooks.operations,
-    addresses: new Addresses(64),
+    addresses: new AddressCache(64),
     defects: new Defects(clock, logger),
     partitions: {
       held: () => [],

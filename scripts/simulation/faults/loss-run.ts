@@ -154,9 +154,10 @@ export class LossRun {
   /** Does what the answers of `forget` ask an operator to do, until every partition has an owner. */
   async #recover(): Promise<boolean> {
     const { time } = this.#cluster;
-    const refounderOf = ({ parts }: LatticeNode) => parts.feature(lostPartitionsFeature)!.refounder;
+    const recoveryOf = ({ parts }: LatticeNode) =>
+      parts.feature(lostPartitionsFeature)!.partitionRecovery;
     const founders = [this.#any, this.#any];
-    for (const founder of founders) refounderOf(founder).begin(true);
+    for (const founder of founders) recoveryOf(founder).begin(true);
     if (this.#plan.founderCrashes && this.#setting.scenario.hasDisks) {
       const { id } = founders[0]!.identity;
       await time.sleep(this.#random() * foundingMs);
@@ -167,7 +168,7 @@ export class LossRun {
     }
     for (const untilAt = time.now + limitMs; time.now < untilAt;) {
       const node = this.#any;
-      const { lostCount, awaited, problem } = await time.settled(refounderOf(node).recover(true));
+      const { lostCount, awaited, problem } = await time.settled(recoveryOf(node).recover(true));
       // A node that has restarted no longer knows which nodes were forgotten.
       const missed = this.#cluster.running().flatMap((one) => one.status().awaited);
       const isDone = lostCount === 0 && problem === undefined;

@@ -1,4 +1,4 @@
-/** Counts users' calls on a node that sleeps when it is unused. `node/idle-watch.ts` reads the count. */
+/** Counts users' calls on a node that sleeps when it is unused. `node/idle-shutdown.ts` reads the count. */
 import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 

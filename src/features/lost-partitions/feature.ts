@@ -6,23 +6,23 @@ import { claimsHeldIn, heldClaimsRequest } from "./lost-claims.ts";
 import { feedsOf, feedsRequest, followsIn, followsRequest } from "./lost-followers.ts";
 import { heldFor, heldRequest } from "./lost-relays.ts";
 import { arrivalsOf, arrivalsRequest } from "./lost-sends.ts";
-import { Refounder } from "./refounder.ts";
+import { PartitionRecovery } from "./partition-recovery.ts";
 import { SetAside } from "./set-aside.ts";
 import { answerSurvey, surveyRequest, unheardNodes } from "./survey.ts";
 
 export const lostPartitionsFeature = (runtime: Runtime, { bucket }: FeatureOptions) => {
   const archive = bucket?.own?.archive;
   const aside = new SetAside(runtime);
-  const refounder = new Refounder(runtime, archive);
+  const partitionRecovery = new PartitionRecovery(runtime, archive);
   const now = (): number => runtime.store.timeAt(runtime.platform.clock.now());
   const times = { startedAt: 0, unlinkedAt: 0 };
   return {
-    refounder,
+    partitionRecovery,
     operations: {
       ...answering(surveyRequest, ({ input }) =>
         answerSurvey(runtime, input, {
           ...times,
-          isFounding: refounder.isFounding,
+          isFounding: partitionRecovery.isFounding,
           hasBucket: !!archive,
         }),
       ),
@@ -37,7 +37,7 @@ export const lostPartitionsFeature = (runtime: Runtime, { bucket }: FeatureOptio
       if (type === "unlinked") times.unlinkedAt = now();
       if (type === "started") times.startedAt = now();
       if (type === "started") void aside.list();
-      if (type === "leaving" || type === "stopped") refounder.stop();
+      if (type === "leaving" || type === "stopped") partitionRecovery.stop();
     },
     pendingWork: () => (aside.isWriting ? "sets a partition aside" : undefined),
     status: () => {
@@ -45,5 +45,5 @@ export const lostPartitionsFeature = (runtime: Runtime, { bucket }: FeatureOptio
       const { status } = aside;
       return { ...(unheard.length > 0 && { unheard }), ...(status && { setAside: status }) };
     },
-  } satisfies Hooks & { refounder: Refounder };
+  } satisfies Hooks & { partitionRecovery: PartitionRecovery };
 };

@@ -3,7 +3,7 @@
  * sends stay in memory, and so do whole keys whose events wait for a follower.
  */
 import type { Runtime } from "../../runtime/feature.ts";
-import { tightShare } from "../../runtime/partitions/memory-watch.ts";
+import { tightShare } from "../../runtime/partitions/memory-pressure-monitor.ts";
 
 /** Measuring visits every partition, so its result is used for this long. */
 const measureMs = 100;

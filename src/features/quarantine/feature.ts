@@ -6,14 +6,17 @@ import { ofNodes } from "../../runtime/clients/access.ts";
 import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { reserved } from "../../runtime/operations.ts";
-import { Overruns } from "./overruns.ts";
+import { MissedDeadlines } from "./missed-deadlines.ts";
 import { Quarantine } from "./quarantine.ts";
 import { quarantineOperation } from "./warning.ts";
 import { watchdogHooks, type WatchdogOptions } from "./watchdog-hooks.ts";
 
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
-    quarantine(): { readonly calls: Quarantine["calls"]; readonly overruns: Overruns["all"] };
+    quarantine(): {
+      readonly calls: Quarantine["calls"];
+      readonly overruns: MissedDeadlines["all"];
+    };
   }
 }
 
@@ -29,7 +32,7 @@ declare module "../../runtime/feature.ts" {
 
 export const quarantineFeature = (runtime: Runtime, { watchdog }: FeatureOptions) => {
   const quarantine = new Quarantine(runtime);
-  const overruns = new Overruns(runtime.platform.clock);
+  const overruns = new MissedDeadlines(runtime.platform.clock);
   runtime.registry.userCode.refusal = (site, deadlineAt) =>
     quarantine.siteRefusal(site, deadlineAt);
   if (watchdog?.world.file) quarantine.keepIn(watchdog.world.file);

@@ -3,7 +3,7 @@ import type { AllocationMeter } from "../../platform/allocation-meter.ts";
 import type { StallMonitor } from "../../platform/stall-monitor.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
-import { LeakWatch } from "./leak-watch.ts";
+import { LeakDetector } from "./leak-detector.ts";
 import type { Quarantine, QuarantineFile } from "./quarantine.ts";
 import { RunningCode } from "./running-code.ts";
 import { Watchdog, type WatchdogSettings } from "./watchdog.ts";
@@ -30,7 +30,7 @@ export function watchdogHooks(
   const running: RunningCode = new RunningCode(runtime, () => leaks.start());
   runtime.registry.userCode.watch = running.runSite;
   const watchdog = new Watchdog({ runtime, quarantine, monitor, settings, running });
-  const leaks = new LeakWatch({ runtime, quarantine, meter, monitor, running });
+  const leaks = new LeakDetector({ runtime, quarantine, meter, monitor, running });
   let endWatch: (() => void) | undefined;
   return {
     aroundHandler: running.runTurn,

@@ -65,8 +65,8 @@ const expiryPauseMs = 1_000;
 /** How long a timer that fails by its own fault keeps the later timers of its entity waiting. */
 const placeKeptMs = 10_000;
 /** An `onExpire` has failed once it was aborted this often since that of another key first had to wait for it. */
-const expiryCirclesMax = 10;
-const expiryCircle =
+const expiryCyclesMax = 10;
+const expiryCycle =
   "onExpire calls a key whose own onExpire leads back to this key, and each must run before the " +
   "other's call: use ctx.send in onExpire";
 
@@ -238,11 +238,8 @@ export class TimerDelivery {
     if (pending.isGone) return this.#reportIfHalfDone(pending);
     if (pending.isRefused) this.#retry(pending, error, true);
     else if (isFinal(error)) this.#refuse(pending, error);
-    else if (error.code === "aborted" && setbacks.countCircle() >= expiryCirclesMax)
-      this.#refuse(
-        pending,
-        new LatticeError("failed_precondition", expiryCircle, { cause: error }),
-      );
+    else if (error.code === "aborted" && setbacks.countCycle() >= expiryCyclesMax)
+      this.#refuse(pending, new LatticeError("failed_precondition", expiryCycle, { cause: error }));
     else this.#retry(pending, error, isOwnFault);
   }
 
@@ -286,7 +283,7 @@ class Setbacks {
   /** Whether a run was cut short after it had called handlers. */
   isHalfDone = false;
   #failingSinceAt = Infinity;
-  #circleCount = 0;
+  #cycleCount = 0;
 
   failed(now: number, retryAt: number, isOwnFault: boolean): void {
     this.#failingSinceAt = isOwnFault ? Math.min(now, this.#failingSinceAt) : Infinity;
@@ -294,10 +291,10 @@ class Setbacks {
       this.placeAt = retryAt;
   }
 
-  /** Notes an abort, and returns how many have looked like a circle of `onExpire` handlers. */
-  countCircle(): number {
-    if (this.isAwaited) this.#circleCount += 1;
-    return this.#circleCount;
+  /** Notes an abort, and returns how many have looked like a cycle of `onExpire` handlers. */
+  countCycle(): number {
+    if (this.isAwaited) this.#cycleCount += 1;
+    return this.#cycleCount;
   }
 }
 

@@ -15,7 +15,7 @@ import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Confirmation, Finding, Probe } from "../../runtime/turns/ports.ts";
-import { answerMarginMs } from "../../runtime/turns/shedding.ts";
+import { answerMarginMs } from "../../runtime/turns/load-shedder.ts";
 import type { RootPart } from "../../runtime/turns/transaction-part.ts";
 import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
@@ -170,7 +170,7 @@ export class Attempt implements RootPart, CallingPart {
   /** Passes on a probe that has met one of the attempt's locks, unless those are about to end. */
   follow(probe: Probe): Finding | Promise<Finding> {
     if (this.#isGivingWay || this.#phase !== "calling") return null;
-    return this.#host.runtime.turns.circles.followOnce(this.#turn, probe);
+    return this.#host.runtime.turns.deadlockDetector.followOnce(this.#turn, probe);
   }
 
   #successor(turn: Turn, isEntangled: boolean): Attempt {

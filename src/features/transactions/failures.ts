@@ -2,7 +2,7 @@
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { marginMs } from "../../runtime/turns/shedding.ts";
+import { marginMs } from "../../runtime/turns/load-shedder.ts";
 import { nothing, withoutStack } from "../../runtime/turns/turn-failures.ts";
 
 export function notLed(name: EntityName): LatticeError {

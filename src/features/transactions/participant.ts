@@ -5,7 +5,7 @@ import { limits } from "../../model/limits.ts";
 import { warnOnce } from "../../runtime/diagnostics/warn-once.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import { firstFinding } from "../../runtime/turns/circles.ts";
+import { firstFinding } from "../../runtime/turns/deadlock-detector.ts";
 import type { Ask, Finding, Probe, TurnOutcome } from "../../runtime/turns/ports.ts";
 import type { CalledPart, LockMode } from "../../runtime/turns/transaction-part.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
@@ -284,8 +284,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   follow(probe: Probe): Promise<Finding> {
-    const { circles } = this.#services.runtime.turns;
-    const waits = this.#keys.map((key) => circles.followLock(key, probe));
+    const { deadlockDetector } = this.#services.runtime.turns;
+    const waits = this.#keys.map((key) => deadlockDetector.followLock(key, probe));
     return firstFinding([...waits, this.#turn?.follow(probe) ?? null]);
   }
 

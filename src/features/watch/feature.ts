@@ -103,7 +103,7 @@ export const watchFeature = (runtime: Runtime) => {
       if (event.type === "reloaded") server.partitionEnded(anyPartition);
       if (event.type === "reloaded" || event.type === "clock-set") interests.doubt();
       else if (event.type === "linked" || event.type === "unlinked") {
-        tracked.doubt.raise(event.node);
+        tracked.missedChanges.raise(event.node);
         interests.linkChanged(event.node);
       }
     },

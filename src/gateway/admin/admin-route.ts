@@ -144,8 +144,8 @@ const orders: Readonly<Record<string, Page>> = {
   },
   forget: (node, { query }, [id = ""]) => {
     if (id === "") {
-      const { refounder } = node.parts.feature(lostPartitionsFeature)!;
-      const recovery = refounder.recover(new URLSearchParams(query).has("start-empty"));
+      const { partitionRecovery } = node.parts.feature(lostPartitionsFeature)!;
+      const recovery = partitionRecovery.recover(new URLSearchParams(query).has("start-empty"));
       return jsonWithBeats(node.parts.foundation.platform.timers, recovery);
     }
     node.forget(id);

@@ -19,7 +19,7 @@ import type { Gossip } from "../dissemination/gossip.ts";
 import { hashText } from "../../model/hash-text.ts";
 import { isLive } from "../member.ts";
 import type { MemberTable } from "../member-table.ts";
-import type { Pace } from "./pace.ts";
+import type { ProbeTiming } from "./probe-timing.ts";
 import type { Sequence } from "./sequence.ts";
 import type { Statements } from "../statements.ts";
 
@@ -51,7 +51,7 @@ interface ProberParts {
   readonly table: MemberTable;
   readonly statements: Statements;
   readonly gossip: Gossip;
-  readonly pace: Pace;
+  readonly timing: ProbeTiming;
   readonly sequence: Sequence;
   readonly clockProbes: ClockProbes;
   readonly sink: EffectSink;
@@ -97,12 +97,12 @@ export class Prober {
 
   startDue(now: number): void {
     if (now < this.startDueAt) return;
-    const { table, pace, gossip, sequence, clockProbes, sink } = this.#parts;
-    this.#nextAt = now + pace.periodMs;
+    const { table, timing, gossip, sequence, clockProbes, sink } = this.#parts;
+    this.#nextAt = now + timing.periodMs;
     const target = this.#nextTarget();
     const member = target === undefined ? undefined : table.live(target);
     if (member === undefined) return;
-    const { timeoutMs } = pace;
+    const { timeoutMs } = timing;
     const probe: Probe = {
       target: member.id,
       boot: member.boot,
@@ -113,7 +113,7 @@ export class Prober {
       nackCount: 0,
       askedHelpers: false,
       // Helpers get as long as the target had.
-      verdictAt: now + Math.max(pace.periodMs, 2 * timeoutMs),
+      verdictAt: now + Math.max(timing.periodMs, 2 * timeoutMs),
     };
     this.#current = probe;
     clockProbes.sent(member.id, probe.sequence, now);
@@ -132,7 +132,7 @@ export class Prober {
   ack(from: NodeId, sequence: number, now: number): void {
     const probe = this.#current;
     if (probe?.sequence !== sequence) return;
-    if (from === probe.target) this.#parts.pace.answered(now - probe.startedAt);
+    if (from === probe.target) this.#parts.timing.answered(now - probe.startedAt);
     else if (this.#parts.table.heardAt(probe.target) <= probe.startedAt) {
       this.#parts.sink.add({ type: "link-doubtful", node: probe.target });
     }
@@ -146,7 +146,7 @@ export class Prober {
   decideDue(now: number): void {
     const probe = this.#current;
     if (probe === undefined || now < this.verdictDueAt) return;
-    const { table, pace, statements } = this.#parts;
+    const { table, timing, statements } = this.#parts;
     if (table.live(probe.target)?.boot !== probe.boot) {
       this.#end(probe, now);
     } else if (table.heardAt(probe.target) > probe.startedAt) {
@@ -157,7 +157,7 @@ export class Prober {
       this.#end(probe, now);
       // If every helper says that it cannot reach the target either, the fault is not this node's.
       const isCleared = probe.helperCount > 0 && probe.nackCount >= probe.helperCount;
-      if (!isCleared) pace.changeHealth(1);
+      if (!isCleared) timing.changeHealth(1);
       statements.declare(probe.target, "suspect", now);
     }
   }
@@ -199,13 +199,13 @@ export class Prober {
   }
 
   #succeed(probe: Probe, now: number): void {
-    this.#parts.pace.changeHealth(-1);
+    this.#parts.timing.changeHealth(-1);
     this.#end(probe, now);
   }
 
   #end(probe: Probe, now: number): void {
     this.#current = undefined;
-    this.#nextAt = Math.max(now, probe.startedAt + this.#parts.pace.periodMs);
+    this.#nextAt = Math.max(now, probe.startedAt + this.#parts.timing.periodMs);
   }
 }
 

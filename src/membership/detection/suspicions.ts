@@ -7,7 +7,7 @@
  *     max(least, longest − (longest − least) × log(c + 1) / log(k + 1))
  */
 import type { NodeId } from "../../model/ids.ts";
-import { probeIntervalMs } from "./pace.ts";
+import { probeIntervalMs } from "./probe-timing.ts";
 
 /**
  * The shortest suspicion timeout, in probe intervals. Above 10 members it is multiplied by log10 n,

@@ -121,10 +121,10 @@ function reportersOf(parts: NodeParts, life: Life) {
     }),
     setup: () => ({
       functions: parts.registry.summary(),
-      clockSkewMs: parts.clockWatch.wallSkewMs,
+      clockSkewMs: parts.clockMonitor.wallSkewMs,
       isExposed: parts.settings.insecure && !isLoopbackHost(parts.settings.host),
     }),
-    misfits: () => parts.links.misfits.recent,
+    misfits: () => parts.links.mismatchedPeers.recent,
     largestPartition: () =>
       [...parts.partitions.held()]
         .map(([partition, { entityCount: keyCount }]) => ({ partition, keyCount }))

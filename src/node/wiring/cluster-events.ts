@@ -13,7 +13,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
   return {
     memberChanged: (member, previous) => {
       parts.peers.memberChanged(member);
-      parts.silence.wake();
+      parts.silentLinks.wake();
       parts.noteMembers();
       parts.partitions.peersChanged();
       if (parts.routes.memberChanged(member, previous)) {
@@ -23,7 +23,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       for (const event of memberEvents(member, previous)) parts.events.tell(event);
     },
     linkDoubtful: (node) => {
-      parts.silence.doubt(node);
+      parts.silentLinks.doubt(node);
     },
     refuted: (accuser) => {
       parts.events.tell({ type: "node.accused", accuser });
@@ -36,19 +36,19 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.clients.tableChanged();
     },
     clockSet: (aheadMs) => {
-      parts.clockWatch.clockSet(aheadMs);
+      parts.clockMonitor.clockSet(aheadMs);
       parts.scheduler.clockSet();
       parts.hooks.tellNode({ type: "clock-set" });
     },
     secondPassed: () => {
-      parts.clockWatch.look();
+      parts.clockMonitor.look();
       parts.memory.look();
-      parts.stalls.look();
+      parts.stalledLinks.look();
       parts.detours.look();
       parts.upgrade.look();
       parts.clients.tellTime();
       parts.foundation.disk?.look();
-      parts.partitions.intake.look();
+      parts.partitions.backpressure.look();
       parts.partitions.checkpoints.look();
       forgetPeers(parts);
       forgetFunctions(parts);

@@ -3,7 +3,7 @@ import { LatticeError } from "../../model/error.ts";
 import { processId } from "../../model/ids.ts";
 import type { LinkEvents } from "../../runtime/links/link-events.ts";
 import { RefusalLog } from "../../runtime/links/refusal-log.ts";
-import { unansweredRedialMs } from "../../runtime/partitions/peer-book.ts";
+import { unansweredRedialMs } from "../../runtime/partitions/peer-status-table.ts";
 import { tooOldAdvice } from "../../wire/agreement.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { askForLeads } from "./ask-for-leads.ts";
@@ -31,7 +31,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.links.send(peer.id, "data", { type: "credentials", token });
       parts.links.send(peer.id, "data", parts.ownFunctions());
       parts.links.send(peer.id, "data", parts.memory.message);
-      if (parts.partitions.intake.isBehind) parts.tellIfBehind(peer.id);
+      if (parts.partitions.backpressure.isBehind) parts.tellIfBehind(peer.id);
       parts.hooks.tellNode({ type: "linked", node: peer.id });
       parts.partitions.linkUp(processId(peer.id, peer.boot));
       parts.calls.waiting.changedAll();
@@ -103,13 +103,13 @@ function refusalEvents(
         if (!mismatches.has(code)) return;
         const error = new LatticeError("incompatible", `${address} refused this node: ${message}`);
         if (code === "settings_mismatch") parts.bootstrap.differs(address, error);
-        else parts.bootstrap.misfit(address, error);
+        else parts.bootstrap.mismatch(address, error);
       }
     },
     notRefused: (address) => parts.bootstrap.differsNoMore(address),
     unproven: (address, message) => {
       refusals.warn("a node does not share the secret", address, { address, message });
-      parts.bootstrap.misfit(
+      parts.bootstrap.mismatch(
         address,
         new LatticeError("unauthenticated", `${address}: ${message}`),
       );

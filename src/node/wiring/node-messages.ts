@@ -37,7 +37,7 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       return;
     case "disk":
       // Earlier acknowledgements must be judged by the earlier state of the disk.
-      parts.partitions.intake.flush();
+      parts.partitions.backpressure.flush();
       parts.peers.diskTold(processId(peer.id, peer.boot), message);
       parts.partitions.peersChanged();
       return;
@@ -51,7 +51,7 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       parts.memory.heard(peer.id, message);
       return;
     case "behind":
-      parts.partitions.intake.heard(peer.id, message.isBehind);
+      parts.partitions.backpressure.heard(peer.id, message.isBehind);
       return;
     case "credentials":
       parts.foundation.access.trust(peer.id, message.token);

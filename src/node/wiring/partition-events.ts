@@ -35,7 +35,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       parts.clients.tableChanged();
       const replica = parts.partitions.replica(partition);
       if (replica?.owners === undefined) return;
-      parts.news.ownersChanged(partition, replica.owners, replica.role === "primary");
+      parts.roleChanges.ownersChanged(partition, replica.owners, replica.role === "primary");
     },
     fork: (partition, news) => {
       reportFork(parts, partition, news);
@@ -47,7 +47,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       parts.events.tell({ type: "diverged", partition, primary });
     },
     stamped: (from, time) => {
-      parts.clockWatch.observe(nodeOf(from), time);
+      parts.clockMonitor.observe(nodeOf(from), time);
     },
     isAwaited: (partition) => parts.calls.waiting.isAwaited(partition),
     roomFor: (to) => parts.links.roomFor(nodeOf(to)),
@@ -83,7 +83,7 @@ function reportFork(parts: NodeParts, partition: PartitionId, news: ForkNews): v
 
 function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChange): void {
   const { serving, term, primary, genesis } = change;
-  parts.news.roleChanged(partition, change);
+  parts.roleChanges.roleChanged(partition, change);
   if (serving === "primary" && term !== undefined) {
     const isNew = parts.ledTerms.get(partition) !== term.number;
     if (isNew && term.number > 1) parts.counts.takeovers += 1;

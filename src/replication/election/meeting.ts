@@ -117,7 +117,7 @@ function switchGenesis(s: PartitionState, genesis: string, now: number): void {
     s.fork.addCopy(s.copy, forkWriter(s.options.random), s.options.cold);
     s.forkAt = now;
     s.drop();
-    s.outlet.emit({ type: "replaced" });
+    s.effects.emit({ type: "replaced" });
   }
   s.genesis = genesis;
   s.promised = undefined;

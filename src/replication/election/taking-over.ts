@@ -40,7 +40,7 @@ export function onPrepare(
   if (!sameGenesis(s, from, message, now)) return;
   s.see(term);
   if ((s.copy === undefined && !leap) || compareTerms(term, s.promised) <= 0) {
-    s.outlet.send(from, { type: "stale", standing: s.standing() });
+    s.effects.send(from, { type: "stale", standing: s.standing() });
     return;
   }
   if (!handover && hasPrimary(s, from)) refuse(s, from, message);
@@ -48,7 +48,7 @@ export function onPrepare(
 }
 
 function refuse(s: PartitionState, from: ProcessId, { term, leap }: Message<"prepare">): void {
-  s.outlet.send(from, { type: "refuse", term, standing: s.standing() });
+  s.effects.send(from, { type: "refuse", term, standing: s.standing() });
   // This process may know the primary only by hearsay, so it asks whether it still leads. A leap
   // waits for all answers, so this refusal would block it even if the primary itself has promised.
   if (s.leadership === undefined && (leap || s.promised?.process !== s.primary)) s.hello(s.primary);
@@ -78,7 +78,7 @@ function promise(
   const { synced, position, committed, owners } = s.copy ?? nothing;
   const told = { type: "promise", term, synced, position, committed, owners } as const;
   const mark = leap ? writePromise(s, term) : undefined;
-  if (mark === undefined) s.outlet.send(from, told);
+  if (mark === undefined) s.effects.send(from, told);
   else s.unsaid.push({ mark, to: from, message: told });
 }
 
@@ -116,7 +116,7 @@ function writePromise({ options: { journal } }: PartitionState, term: Term): num
 export function tellPromises(s: PartitionState, mark: number, now: number): void {
   const { election } = s;
   if (s.unsaid.length > 0) {
-    for (const said of s.unsaid) if (said.mark <= mark) s.outlet.send(said.to, said.message);
+    for (const said of s.unsaid) if (said.mark <= mark) s.effects.send(said.to, said.message);
     s.unsaid = s.unsaid.filter((said) => said.mark > mark);
   }
   const ownMark = election?.ownMark ?? 0;
@@ -210,10 +210,10 @@ export function onFetch(
 ): void {
   const { copy } = s;
   if (copy === undefined || !sameTerm(s.promised, term) || sameTerm(copy.synced, term)) {
-    s.outlet.send(from, { type: "stale", standing: s.standing() });
+    s.effects.send(from, { type: "stale", standing: s.standing() });
     return;
   }
-  s.outlet.send(from, { type: "copy", term, copy: copy.image(have, s.sliceKeys) });
+  s.effects.send(from, { type: "copy", term, copy: copy.image(have, s.sliceKeys) });
 }
 
 /**
@@ -238,8 +238,8 @@ export function onCopy(
   if (!canInstall(copy, image)) election.needsAll = true;
   else if (isWanted && mayLead(s, election, best)) {
     const touched: string[] = [];
-    if (copy.install(image, touched, s.promised)) s.outlet.emit({ type: "replaced" });
-    else if (touched.length > 0) s.outlet.emit({ type: "committed", entities: touched });
+    if (copy.install(image, touched, s.promised)) s.effects.emit({ type: "replaced" });
+    else if (touched.length > 0) s.effects.emit({ type: "committed", entities: touched });
     takeOver(s, copy, election, now);
     return;
   }
@@ -467,7 +467,7 @@ function countPromises(s: PartitionState, now: number): void {
   } else if (election.fetching !== best.process) {
     election.fetching = best.process;
     const have = election.needsAll ? undefined : copy.at;
-    s.outlet.send(best.process, { type: "fetch", term: election.term, have });
+    s.effects.send(best.process, { type: "fetch", term: election.term, have });
   }
 }
 
@@ -501,7 +501,7 @@ function mayLead(s: PartitionState, election: Election, best: Offer): boolean {
 function ask(s: PartitionState, election: Election, process: ProcessId): void {
   if (!election.ask(process)) return;
   const { term, handover, leap } = election;
-  s.outlet.send(process, { type: "prepare", term, handover, leap, genesis: s.genesis });
+  s.effects.send(process, { type: "prepare", term, handover, leap, genesis: s.genesis });
 }
 
 /**
@@ -548,7 +548,7 @@ function takeOver(s: PartitionState, copy: Copy, election: Election, now: number
     link.before = election.standsAt(link.process) ?? before;
     begun.sendSnapshotByAck(link, now);
   }
-  s.outlet.emit({ type: "owners-changed", owners: copy.owners });
+  s.effects.emit({ type: "owners-changed", owners: copy.owners });
   lead(s, now);
   moveOwners(s, now);
 }

@@ -5,7 +5,7 @@
 import { byteCountOf } from "../../model/cold-image.ts";
 import type { ImageBulk, ImageEntity } from "../../wire/replication-messages.ts";
 import { recentLimits } from "../copy/recent-commits.ts";
-import { CallMemory } from "../primary/call-memory.ts";
+import { DedupeRetention } from "../primary/dedupe-retention.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { KeyStore } from "./key-store.ts";
 import { onArrival } from "./packed-store.ts";
@@ -16,7 +16,7 @@ export class Arrivals<E extends ReplicatedEntity<E>> implements ImageBulk {
 
   /** @param isReplay whether entities without a summary are taken too, to be checked later */
   constructor(factory: EntityFactory<E>, isReplay = false) {
-    this.store = new KeyStore(factory, new CallMemory<E>(), {});
+    this.store = new KeyStore(factory, new DedupeRetention<E>(), {});
     this.#isReplay = isReplay;
   }
 

@@ -12,7 +12,7 @@ import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Commit, ImageEntity, StreamPosition } from "../../wire/replication-messages.ts";
-import type { CallMemory } from "../primary/call-memory.ts";
+import type { DedupeRetention } from "../primary/dedupe-retention.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
 import { AwakeSlots } from "./awake-slots.ts";
@@ -74,7 +74,7 @@ export interface StorePorts<E> {
 export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog<E> {
   readonly awake = new AwakeSlots<E>();
   readonly #factory: EntityFactory<E>;
-  readonly #calls: CallMemory<E>;
+  readonly #calls: DedupeRetention<E>;
   readonly #ports: StorePorts<E>;
   readonly #entries: Entries<E>;
   readonly #byName: Entries<E>["byName"];
@@ -100,7 +100,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   constructor(
     factory: EntityFactory<E>,
-    calls: CallMemory<E>,
+    calls: DedupeRetention<E>,
     ports: StorePorts<E>,
     entries = new Entries<E>(),
   ) {
@@ -118,7 +118,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   }
 
   /** Moves all entities, which must be packed, to a store for a copy. They count as changed at `touched`. */
-  handOver(calls: CallMemory<E>, ports: StorePorts<E>, touched: Touched): KeyStore<E> {
+  handOver(calls: DedupeRetention<E>, ports: StorePorts<E>, touched: Touched): KeyStore<E> {
     const store = new KeyStore(this.#factory, calls, ports, this.#entries);
     store.#lastVersion = this.#lastVersion;
     store.#storedSum = this.#storedSum;

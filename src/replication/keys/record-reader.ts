@@ -7,7 +7,7 @@ import type { Chunked } from "../../model/chunked.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { ImageEntity } from "../../wire/replication-messages.ts";
-import type { CallMemory } from "../primary/call-memory.ts";
+import type { DedupeRetention } from "../primary/dedupe-retention.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { ChangedImage } from "./changed-image.ts";
 import { decodeImage, PlacedImage, type ColdPort, type Place, type StoredEntity } from "./cold.ts";
@@ -24,13 +24,13 @@ export interface Snapshot<E extends ReplicatedEntity<E>> {
 export class RecordReader<E extends ReplicatedEntity<E>> {
   readonly #entries: Entries<E>;
   readonly #factory: EntityFactory<E>;
-  readonly #calls: CallMemory<E>;
+  readonly #calls: DedupeRetention<E>;
   readonly #ports: { readonly cold?: ColdPort | undefined };
 
   constructor(
     entries: Entries<E>,
     factory: EntityFactory<E>,
-    calls: CallMemory<E>,
+    calls: DedupeRetention<E>,
     ports: { readonly cold?: ColdPort | undefined },
   ) {
     this.#entries = entries;

@@ -54,7 +54,7 @@ export class Slot<E> {
    */
   pending = 0;
   /**
-   * The size of the call records that the committed entity keeps for retries, as `CallMemory` last
+   * The size of the call records that the committed entity keeps for retries, as `DedupeRetention` last
    * counted it.
    */
   retryBytes = 0;

@@ -23,7 +23,7 @@ export interface Forgetting {
 
 /** Permanently removes a limited number of deleted entities, with one commit each. */
 export function reap(
-  { leadership, copy, outlet }: PartitionState,
+  { leadership, copy, effects }: PartitionState,
   { deletedBefore, isBusy }: Omit<Forgetting, "endedBefore">,
   now: number,
 ): void {
@@ -46,7 +46,7 @@ export function reap(
   for (const entity of old) {
     leadership.commit({ entity, writer, sequence: 0, delta: noBytes, kind: "reap" }, now);
   }
-  if (old.length > 0) outlet.emit({ type: "reaped", count: old.length });
+  if (old.length > 0) effects.emit({ type: "reaped", count: old.length });
 }
 
 /** Wakes and returns a limited number of the packed and cold entities that can be reaped now. */

@@ -10,7 +10,7 @@ import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
 import type { Copy } from "../copy/copy.ts";
 import { presentProcesses } from "./owner-changes.ts";
 import type { Flow } from "../options.ts";
-import type { Outlet } from "../outlet.ts";
+import type { EffectBuffer } from "../effect-buffer.ts";
 import type { Peers } from "../peers.ts";
 import type { Leadership } from "./leadership.ts";
 import { timing } from "../timing.ts";
@@ -90,7 +90,7 @@ export class Handover {
    * Starts, advances or abandons the handover. Call it at `nextTickAt`, and when owners, peers or
    * acknowledgments change.
    */
-  step(around: HandoverSurroundings, outlet: Outlet, now: number): void {
+  step(around: HandoverSurroundings, effects: EffectBuffer, now: number): void {
     if (this.#phase === "idle") this.#plan(around, now);
     if (this.#phase === "idle") return;
     if (now >= this.#nextTickAt) {
@@ -102,7 +102,7 @@ export class Handover {
     if (this.#leadership.ackedBy(target) < this.#copy.position) return;
     this.#phase = "asked";
     this.#nextTickAt = now + timing.handoverWaitMs;
-    outlet.send(target, { type: "handover", term: this.#leadership.term });
+    effects.send(target, { type: "handover", term: this.#leadership.term });
   }
 
   #plan(around: HandoverSurroundings, now: number): void {

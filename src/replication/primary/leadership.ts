@@ -22,7 +22,7 @@ import { FollowerLink } from "./follower-link.ts";
 import type { CommitId } from "../copy/fork.ts";
 import type { OwnDisk } from "../copy/journal.ts";
 import type { Flow } from "../options.ts";
-import type { Outlet } from "../outlet.ts";
+import type { EffectBuffer } from "../effect-buffer.ts";
 import {
   agrees,
   disksAgree,
@@ -67,7 +67,7 @@ export interface LeadershipOptions<E extends ReplicatedEntity<E>> {
   readonly writer: WriterId;
   readonly copy: Copy<E>;
   readonly peers: Peers;
-  readonly outlet: Outlet;
+  readonly effects: EffectBuffer;
   readonly entities: EntityFactory<E>;
   readonly forks: ForkRules<E>;
   readonly flow: Flow | undefined;
@@ -117,7 +117,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   readonly tips: Tips<E>;
   readonly #copy: Copy<E>;
   readonly #peers: Peers;
-  readonly #outlet: Outlet;
+  readonly #effects: EffectBuffer;
   readonly #forks: ForkRules<E>;
   readonly #flow: Flow | undefined;
   readonly #disk: OwnDisk;
@@ -188,13 +188,13 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   resyncAt = Infinity;
 
   constructor(options: LeadershipOptions<E>) {
-    const { term, writer, copy, peers, outlet, entities, forks, flow, disk } = options;
+    const { term, writer, copy, peers, effects, entities, forks, flow, disk } = options;
     this.term = term;
     this.writer = writer;
     this.watermark = copy.calls.time;
     this.#copy = copy;
     this.#peers = peers;
-    this.#outlet = outlet;
+    this.#effects = effects;
     this.#forks = forks;
     this.#flow = flow;
     this.#disk = disk;
@@ -373,7 +373,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     // would be outrun by the next full one too.
     const changedMax = Math.max(partialSlicesMax * this.#sliceKeys, this.#copy.keys.size / 8);
     const copy = this.#copy.image(have, this.#sliceKeys, link.wasSentBulk ? Infinity : changedMax);
-    this.#outlet.send(link.process, { type: "snapshot", term: this.term, copy });
+    this.#effects.send(link.process, { type: "snapshot", term: this.term, copy });
     link.sentSnapshot(copy.position, now, copy.bulk?.count);
     this.watchAcks(now);
   }
@@ -394,7 +394,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       this.tips.unite(commit.entity);
       this.#copy.appendCommitted(commit);
       if (awaited !== "memory") this.#disk.ask(this.#copy.at);
-      this.#outlet.emit({ type: "committed", entities: [commit.entity] });
+      this.#effects.emit({ type: "committed", entities: [commit.entity] });
       return;
     }
     // Apply first, as that may throw: a commit that cannot be applied must not take a position.
@@ -418,7 +418,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     copy.append(commit);
     copy.advance(copy.position + 1, entities);
     if (awaited !== "memory") this.#disk.ask(copy.at);
-    this.#outlet.emit({ type: "committed", entities });
+    this.#effects.emit({ type: "committed", entities });
   }
 
   /**
@@ -458,10 +458,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /** Holds an answer until enough owners have the current position (rule 5). */
-  wait(waiter: Waiter, outlet: Outlet, now: number): void {
+  wait(waiter: Waiter, effects: EffectBuffer, now: number): void {
     if (waiter.acks === 1 && this.#copy.owners.processes.length > 1) {
       const outcome = { type: "ok", copies: 1, synced: false, degraded: false } as const;
-      outlet.emit({ type: "confirmation", token: waiter.token, outcome });
+      effects.emit({ type: "confirmation", token: waiter.token, outcome });
       return;
     }
     if (waiter.acks === "durable" && !this.#isAsked) {
@@ -469,7 +469,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       this.#copy.appendBarrier();
       this.#stream({ awaited: "both" }, 0, now);
     }
-    const isQueued = this.waiters.waitFor(this.#copy.position, waiter, this, outlet);
+    const isQueued = this.waiters.waitFor(this.#copy.position, waiter, this, effects);
     // Any message makes the followers send the acknowledgments that they have deferred.
     if (isQueued && this.#areAcksDeferred && waiter.acks !== "durable") this.#tell();
   }
@@ -480,10 +480,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * no other primary can have committed anything. One barrier is in flight at a time; reads that
    * arrive meanwhile share the next.
    */
-  waitForTerm(waiter: Waiter, outlet: Outlet, now: number): void {
+  waitForTerm(waiter: Waiter, effects: EffectBuffer, now: number): void {
     const { processes, previous } = this.#copy.owners;
     if (processes.length === 1 && previous.length === 0) {
-      this.wait(waiter, outlet, now);
+      this.wait(waiter, effects, now);
       return;
     }
     this.waiters.hold(waiter);
@@ -518,7 +518,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       if (this.tips.isLate(commit)) late.push(commit.entity);
       else if (!this.tips.holds(commit)) this.#mergeCommit(to, commit, now);
     }
-    if (late.length > 0) this.#outlet.emit({ type: "fork-refused", from: to, entities: late });
+    if (late.length > 0) this.#effects.emit({ type: "fork-refused", from: to, entities: late });
     this.#merges.push({ to, commits: ids, position: this.#copy.position });
   }
 
@@ -526,7 +526,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const { entity } = commit;
     const newest = this.#copy.keys.load(entity)?.newest;
     const fields = newest === undefined ? [] : this.#forks.conflictsOf(newest, commit);
-    if (fields.length > 0) this.#outlet.emit({ type: "fork-conflict", from, entity, fields });
+    if (fields.length > 0) this.#effects.emit({ type: "fork-conflict", from, entity, fields });
     this.commit(this.tips.refit(commit), now);
   }
 
@@ -577,11 +577,11 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       this.#copy.advance(count, touched);
       this.tips.dropUnneeded();
       if (owners !== this.#copy.owners) this.alignLinks();
-      if (touched.length > 0) this.#outlet.emit({ type: "committed", entities: touched });
+      if (touched.length > 0) this.#effects.emit({ type: "committed", entities: touched });
       if (!told) this.tellAt = Math.min(this.tellAt, now + timing.tellCommittedMs);
       this.stuckSince = this.isCommitted ? Infinity : now;
     }
-    if (this.waiters.size > 0) this.waiters.confirm(this, this.#outlet);
+    if (this.waiters.size > 0) this.waiters.confirm(this, this.#effects);
     this.#takeBarrier(now);
     return count > before;
   }
@@ -597,7 +597,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * snapshots to silent followers.
    */
   tick(now: number): void {
-    this.waiters.expire(now, this.#outlet, this);
+    this.waiters.expire(now, this.#effects, this);
     if (now >= this.tellAt) {
       this.tellAt = Infinity;
       if (this.committed > this.#told) this.#tell();
@@ -673,7 +673,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** Notifies a follower of the replaced owner sets that no longer count in quorums (rule 27). */
   tellSetsDropped(process: ProcessId): void {
     if (this.#setsDroppedUpTo === undefined) return;
-    this.#outlet.send(process, {
+    this.#effects.send(process, {
       type: "sets-dropped",
       term: this.term,
       position: this.#setsDroppedUpTo,
@@ -704,7 +704,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     if (sync) this.#disk.ask(this.#copy.at);
     for (const link of this.#links) {
       if (!link.takes(position)) continue;
-      this.#outlet.send(link.process, message satisfies PartitionMessage);
+      this.#effects.send(link.process, message satisfies PartitionMessage);
       link.sentDelta(position, bytes, windowBytes, now);
     }
     if (this.#sampled < 0) {
@@ -734,7 +734,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#told = committed;
     this.#areAcksDeferred = false;
     for (const { process } of this.#links) {
-      this.#outlet.send(process, { type: "committed", term: this.term, committed });
+      this.#effects.send(process, { type: "committed", term: this.term, committed });
     }
   }
 

@@ -36,7 +36,7 @@ export function beginLeadership(
     writer: termWriter(s.options.random),
     copy,
     peers: s.options.peers,
-    outlet: s.outlet,
+    effects: s.effects,
     entities: s.options.entities,
     forks: s.options.forks,
     flow: s.options.flow,
@@ -73,7 +73,7 @@ export function beginLeadership(
 /** Stops being the primary. Calls that ran but were not answered become indeterminate (rule 10). */
 export function endLeadership(s: PartitionState, now: number): void {
   if (s.leadership === undefined || s.copy === undefined) return;
-  s.leadership.waiters.abandon(s.outlet);
+  s.leadership.waiters.abandon(s.effects);
   s.leadership.tips.close();
   s.leadership.isServing = false;
   s.leadership.canCommitLocally = false;
@@ -135,7 +135,7 @@ function mergeForks(s: PartitionState, leadership: Leadership, now: number): voi
   if (leadership.hasMerges) {
     for (const { to, commits } of leadership.takeMerged()) {
       if (to === s.self) onMerged(s, commits, now);
-      else s.outlet.send(to, { type: "merged", commits });
+      else s.effects.send(to, { type: "merged", commits });
     }
   }
   if (s.degraded !== undefined && leadership.isCommitted) {
@@ -168,7 +168,7 @@ export function moveOwners(s: PartitionState, now: number): void {
     for (const process of before) {
       if (!plan.next.includes(process)) s.departed.set(process, copy.position);
     }
-    s.outlet.emit({ type: "owners-changed", owners });
+    s.effects.emit({ type: "owners-changed", owners });
     s.handover?.noteOwners(now);
     leadership.advance(now);
   }
@@ -209,7 +209,7 @@ function dismiss(s: PartitionState): void {
     if (leadership.link(process) !== undefined) continue;
     if (owners.processes.every((owner) => leadership.ackedBy(owner) >= position)) {
       s.departed.delete(process);
-      s.outlet.send(process, { type: "removed", term: leadership.term, owners });
+      s.effects.send(process, { type: "removed", term: leadership.term, owners });
     }
   }
 }
@@ -217,7 +217,7 @@ function dismiss(s: PartitionState): void {
 function stepHandover(s: PartitionState, now: number): void {
   if (s.degraded !== undefined && s.handover?.isUnderWay !== true) return;
   const { peers, flow } = s.options;
-  s.handover?.step({ peers, flow, table: s.table }, s.outlet, now);
+  s.handover?.step({ peers, flow, table: s.table }, s.effects, now);
 }
 
 /** Runs a primary's timeouts, and starts degraded service if its majority is lost. */

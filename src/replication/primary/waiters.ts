@@ -6,7 +6,7 @@
  */
 import { majority, type Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
-import type { Outlet } from "../outlet.ts";
+import type { EffectBuffer } from "../effect-buffer.ts";
 import { timing } from "../timing.ts";
 
 /** A pending answer to a call, which is sent once enough copies have reached its log position. */
@@ -86,9 +86,9 @@ export class Waiters {
    * Confirms a pending answer at once if enough owners have already reached `position`; otherwise
    * queues it. Returns whether it was queued.
    */
-  waitFor(position: number, waiter: Waiter, progress: Progress, outlet: Outlet): boolean {
+  waitFor(position: number, waiter: Waiter, progress: Progress, effects: EffectBuffer): boolean {
     const isFirst = this.#front.length === 0 && position < countFor(waiter, progress);
-    if (isFirst && confirmOne(waiter, position, progress, outlet)) return false;
+    if (isFirst && confirmOne(waiter, position, progress, effects)) return false;
     this.add(position, waiter);
     return true;
   }
@@ -114,13 +114,13 @@ export class Waiters {
   }
 
   /** Confirms the waiting answers whose position enough owners now hold. */
-  confirm(progress: Progress, outlet: Outlet): void {
+  confirm(progress: Progress, effects: EffectBuffer): void {
     const front = this.#front;
     while (this.#head < front.length) {
       const entry = front[this.#head]!;
       if (entry.position >= progress.committed) break;
       this.#head++;
-      if (confirmOne(entry, entry.position, progress, outlet)) continue;
+      if (confirmOne(entry, entry.position, progress, effects)) continue;
       this.#greedy.push(entry);
       this.#hasOthers = true;
     }
@@ -131,27 +131,27 @@ export class Waiters {
       front.splice(0, this.#head);
       this.#head = 0;
     }
-    if (this.#hasOthers) this.#releaseOthers(progress, outlet);
+    if (this.#hasOthers) this.#releaseOthers(progress, effects);
     if (this.size === 0) this.#earliestDeadlineAt = Infinity;
   }
 
-  #releaseOthers(progress: Progress, outlet: Outlet): void {
+  #releaseOthers(progress: Progress, effects: EffectBuffer): void {
     if (this.#greedy.length > 0) {
       this.#greedy = this.#greedy.filter(
-        (entry) => !confirmOne(entry, entry.position, progress, outlet),
+        (entry) => !confirmOne(entry, entry.position, progress, effects),
       );
     }
-    if (this.#durable.length > 0) this.#releaseDurable(progress, outlet);
+    if (this.#durable.length > 0) this.#releaseDurable(progress, effects);
     this.#hasOthers = this.#otherCount > 0;
   }
 
-  #releaseDurable(progress: Progress, outlet: Outlet): void {
+  #releaseDurable(progress: Progress, effects: EffectBuffer): void {
     const count = Math.min(progress.committed, progress.durable);
     let done = 0;
     for (const entry of this.#durable) {
       if (entry.position >= count) break;
       done++;
-      confirmOne(entry, entry.position, progress, outlet);
+      confirmOne(entry, entry.position, progress, effects);
     }
     if (done > 0) this.#durable.splice(0, done);
   }
@@ -160,13 +160,13 @@ export class Waiters {
    * Reports overdue answers as indeterminate. An answer does not time out while its queue is
    * advancing, because the caller's retry would only lengthen the queue.
    */
-  expire(now: number, outlet: Outlet, { committedAt, durableAt }: Movement): void {
+  expire(now: number, effects: EffectBuffer, { committedAt, durableAt }: Movement): void {
     if (now < this.#earliestDeadlineAt) return;
     let earliest = Infinity;
     const staying = (movedAt: number) => (entry: Waiter) => {
       const deadlineAt = Math.max(entry.deadlineAt, movedAt + timing.standstillMs);
       if (deadlineAt <= now) {
-        outlet.emit({
+        effects.emit({
           type: "confirmation",
           token: entry.token,
           outcome: { type: "indeterminate" },
@@ -188,8 +188,8 @@ export class Waiters {
    * Reports all waiting answers as indeterminate, because this process is no longer the primary
    * (rule 10).
    */
-  abandon(outlet: Outlet): void {
-    this.expire(Infinity, outlet, { committedAt: 0, durableAt: 0 });
+  abandon(effects: EffectBuffer): void {
+    this.expire(Infinity, effects, { committedAt: 0, durableAt: 0 });
   }
 }
 
@@ -197,14 +197,19 @@ function countFor({ acks }: Waiter, { committed, durable }: Progress): number {
   return acks === "durable" ? Math.min(committed, durable) : committed;
 }
 
-function confirmOne(entry: Waiter, position: number, progress: Progress, outlet: Outlet): boolean {
+function confirmOne(
+  entry: Waiter,
+  position: number,
+  progress: Progress,
+  effects: EffectBuffer,
+): boolean {
   const copies = progress.copiesAt(position);
   const owners = progress.livingCount;
   if (copies < copiesWanted(entry.acks, owners)) return false;
   const synced = position < progress.durable;
   assert(position < progress.committed, "rule 5: an answer waits until its position is committed");
   assert(synced || entry.acks !== "durable", "rule 23: a durable answer waits for the disks");
-  outlet.emit({
+  effects.emit({
     type: "confirmation",
     token: entry.token,
     outcome: { type: "ok", copies, synced, degraded: false },

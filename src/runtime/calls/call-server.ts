@@ -18,7 +18,7 @@ import { decideForward } from "../../routing/forward-decision.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
 import type { Routes } from "../cluster/routes.ts";
 import type { Links } from "../links/links.ts";
-import type { Addresses } from "./addresses.ts";
+import type { AddressCache } from "./address-cache.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
 import {
   noCluster,
@@ -55,7 +55,7 @@ export interface CallServerOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly tracer: Tracer | undefined;
-  readonly addresses: Addresses;
+  readonly addresses: AddressCache;
   readonly registry: Registry;
   readonly turns: Turns;
   readonly serving: Serving;

@@ -39,7 +39,7 @@ import { traced } from "../../platform/traced-call.ts";
 import { tokenOf, type SessionPositions } from "../../routing/session-positions.ts";
 import { CallEngine } from "../../routing/call-engine.ts";
 import type { CallMessage } from "../../wire/messages.ts";
-import type { Addresses } from "./addresses.ts";
+import type { AddressCache } from "./address-cache.ts";
 import { NodeCall, type NodeCallServices } from "./node-call.ts";
 import type {
   NodeCallEnd,
@@ -55,7 +55,7 @@ const noBehalf: Behalf = {};
 const noNumbers: Numbers = { settled: 0 };
 
 export interface NodeCallerOptions extends Omit<NodeCallServices, "engine" | "wheel"> {
-  readonly addresses: Addresses;
+  readonly addresses: AddressCache;
   readonly partitionCount: number;
   readonly watches: Pick<HandleCallee, "watch"> & { readonly syncWatches: () => Promise<unknown> };
 }

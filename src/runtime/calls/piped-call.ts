@@ -27,7 +27,7 @@ import {
   type FailureMessage,
   type ReplyMessage,
 } from "../../wire/messages.ts";
-import type { Addresses } from "./addresses.ts";
+import type { AddressCache } from "./address-cache.ts";
 import type { NodeCallEnd, NodeCallRequest, StageName } from "./node-call-request.ts";
 import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
@@ -49,7 +49,7 @@ interface PipesOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly registry: Registry;
-  readonly addresses: Addresses;
+  readonly addresses: AddressCache;
   readonly caller: StageCaller;
   /** Runs one stage of a pipe as a separate call. */
   readonly run: (call: CallMessage, origin: Origin) => CallUnderWay | undefined;

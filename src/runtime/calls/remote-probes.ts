@@ -1,4 +1,4 @@
-/** Carries a probe for deadlocks (`turns/circles.ts`) to the node that has an open call. */
+/** Carries a probe for deadlocks (`turns/deadlock-detector.ts`) to the node that has an open call. */
 import type { NodeId } from "../../model/ids.ts";
 import { answering, type InternalOperation, type RequestName } from "../operations.ts";
 import type { Finding, Probe } from "../turns/ports.ts";

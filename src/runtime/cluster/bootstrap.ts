@@ -87,7 +87,7 @@ export class Bootstrap {
    * The join addresses that refused this node for an incompatible configuration or protocol, each
    * with its error.
    */
-  readonly #misfits = new Map<string, LatticeError>();
+  readonly #mismatches = new Map<string, LatticeError>();
   /** Those of them that have other settings, each with the time since which it refuses this node. */
   readonly #differingSince = new Map<string, number>();
   #redialAt = -Infinity;
@@ -139,10 +139,10 @@ export class Bootstrap {
   /**
    * Records that the node at `address` has a different cluster name, secret or protocol.
    */
-  misfit(address: string, error: LatticeError): void {
-    this.#misfits.set(address, error);
+  mismatch(address: string, error: LatticeError): void {
+    this.#mismatches.set(address, error);
     // A name may stand for many nodes, so the refusal of one of its addresses is not that of all.
-    if (this.elsewhere.every((one) => this.#misfits.has(one))) this.#giveUp();
+    if (this.elsewhere.every((one) => this.#mismatches.has(one))) this.#giveUp();
   }
 
   /** Records that the node at `address` has the same cluster name, but other settings. */
@@ -153,12 +153,12 @@ export class Bootstrap {
     const since = this.#differingSince.get(address) ?? now;
     this.#differingSince.set(address, since);
     if (now - since >= Math.max(outlastMs, 2 * joinWaitMs)) this.#end(error);
-    else this.misfit(address, error);
+    else this.mismatch(address, error);
   }
 
   /** Records that whoever had other settings at `address` has ended, or has been corrected. */
   differsNoMore(address: string): void {
-    if (this.#differingSince.delete(address)) this.#misfits.delete(address);
+    if (this.#differingSince.delete(address)) this.#mismatches.delete(address);
   }
 
   /** Records that a cluster exists, so that this node does not create one. */
@@ -211,11 +211,11 @@ export class Bootstrap {
    */
   #giveUp(): boolean {
     const [address] =
-      this.#differingSince.size > 0 ? this.#differingSince.keys() : this.#misfits.keys();
+      this.#differingSince.size > 0 ? this.#differingSince.keys() : this.#mismatches.keys();
     if (address === undefined || this.#exists) return false;
     const aliveCount = this.#options.aliveNodes().length;
     if (aliveCount > 1 && aliveCount >= this.#differingSince.size) return false;
-    this.#end(this.#misfits.get(address)!);
+    this.#end(this.#mismatches.get(address)!);
     return true;
   }
 

@@ -8,7 +8,7 @@ import { Membership } from "../../membership/membership.ts";
 import type { MembershipEffect } from "../../membership/effects.ts";
 import type { DampingRules } from "../../membership/flap-damping.ts";
 import type { LinkEvidence } from "../../membership/detection/hard-evidence.ts";
-import type { HelloJudgement } from "../../membership/id-holders.ts";
+import type { HelloJudgement } from "../../membership/duplicate-id-guard.ts";
 import { isLive, type Member } from "../../membership/member.ts";
 import type { NodePlatform, Timer } from "../../platform/platform.ts";
 import { placementOf, type Placement } from "../../ring/placement.ts";

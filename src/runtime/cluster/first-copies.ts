@@ -18,7 +18,7 @@ const pollMs = 2;
 
 export interface FirstCopiesOptions {
   readonly platform: NodePlatform;
-  readonly partitions: Pick<Partitions, "prepare" | "intake" | "budget">;
+  readonly partitions: Pick<Partitions, "prepare" | "backpressure" | "budget">;
   readonly disk: Pick<NodeDisk, "note" | "backlogBytes" | "failure"> | undefined;
 }
 
@@ -42,7 +42,9 @@ export class FirstCopies implements Founding {
   load(partition: PartitionId, part: SavedPart): void {
     this.replicas[partition]!.load(part);
     this.#options.partitions.budget.totals.touch(partition);
-    this.#options.partitions.intake.charge(imageBytes({ entities: part.entities ?? [], log: [] }));
+    this.#options.partitions.backpressure.charge(
+      imageBytes({ entities: part.entities ?? [], log: [] }),
+    );
   }
 
   async room(): Promise<void> {

@@ -12,7 +12,7 @@
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Clock } from "../../platform/platform.ts";
-import type { PeerBook } from "../partitions/peer-book.ts";
+import type { PeerStatusTable } from "../partitions/peer-status-table.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { Routes } from "./routes.ts";
@@ -33,7 +33,7 @@ export interface RestartRecoveryOptions {
   readonly clock: Pick<Clock, "now">;
   readonly routes: Pick<Routes, "ledCount" | "partitionCount" | "placement">;
   readonly bootstrap: Pick<Bootstrap, "exists">;
-  readonly peers: Pick<PeerBook, "hasSpoken">;
+  readonly peers: Pick<PeerStatusTable, "hasSpoken">;
   readonly settings: Readonly<Record<"minNodes", number>>;
   readonly disk: Pick<NodeDisk, "isRestored" | "readMs" | "owner">;
 }

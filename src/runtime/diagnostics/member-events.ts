@@ -1,6 +1,6 @@
 /** Turns a change of a member's record into events for operators. */
 import { isLive, type Member } from "../../membership/member.ts";
-import type { Happening } from "./announcer.ts";
+import type { Happening } from "./event-publisher.ts";
 
 /**
  * Returns the events for a change of a member's record, in reporting order. Most changes cause one

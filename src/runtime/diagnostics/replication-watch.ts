@@ -4,7 +4,7 @@
  */
 import type { PartitionId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
-import type { Announcer } from "./announcer.ts";
+import type { EventPublisher } from "./event-publisher.ts";
 
 const sampleMs = 500;
 /**
@@ -15,7 +15,7 @@ const samplesInRow = 4;
 
 export interface ReplicationWatchOptions {
   readonly timers: Pick<Timers, "after">;
-  readonly events: Announcer;
+  readonly events: EventPublisher;
   /** The partitions led by this node that currently have a missing or lagging copy. */
   underReplicated(): Iterable<PartitionId>;
 }

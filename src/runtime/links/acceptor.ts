@@ -7,7 +7,7 @@
  *                                 └▶ a node ─▶ its id free? ─▶ welcome ─▶ path test ─▶ links
  *                                              └▶ wait: is its earlier process still running?
  */
-import type { HelloJudgement } from "../../membership/id-holders.ts";
+import type { HelloJudgement } from "../../membership/duplicate-id-guard.ts";
 import { noop } from "../../model/empty.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -21,13 +21,13 @@ import type { HelloMessage, Message, NodeIdentity, RefusedMessage } from "../../
 import {
   refusal,
   refusalOf,
-  refuseMisfit,
+  refuseMismatch,
   welcomeFor,
   type Greeting,
   type LocalIdentity,
 } from "./handshake.ts";
 import type { DuplicateNode } from "./link-events.ts";
-import type { Misfit } from "./misfits.ts";
+import type { Mismatch } from "./mismatched-peers.ts";
 import { PathTest } from "./path-test.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
@@ -39,7 +39,7 @@ export interface AcceptorOptions {
   readonly hasSecret: boolean;
   local(): LocalIdentity;
   /** Called when a node is refused because its settings differ. */
-  misfit(refused: Misfit): void;
+  mismatch(refused: Mismatch): void;
   /**
    * Returns a refusal if the peer belongs to another generation of the cluster, such as the
    * original of a restored cluster. This check comes before that of the node id. Both clusters may
@@ -188,7 +188,7 @@ export class Acceptor {
     const local = this.#options.local();
     const refused = this.#closed
       ? refusal("leaving", "this node is leaving")
-      : refuseMisfit(local, message, channel.remoteAddress);
+      : refuseMismatch(local, message, channel.remoteAddress);
     if (refused !== undefined) {
       this.#refuse(channel, refused, message.node);
       return undefined;
@@ -294,7 +294,7 @@ export class Acceptor {
     if (peer === undefined) return;
     const about = { node: peer.id, address: peer.address, message: refused.message };
     if (refused.code === "duplicate_node") this.#options.duplicateNode(about);
-    else if (refused.code === "settings_mismatch") this.#options.misfit(about);
+    else if (refused.code === "settings_mismatch") this.#options.mismatch(about);
   }
 }
 

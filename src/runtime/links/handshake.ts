@@ -2,7 +2,7 @@
  * Decides whether two nodes may link. The dialling side sends a hello; the accepting side agrees,
  * or refuses with a code that names the mismatch. This module is pure and does no I/O.
  */
-import type { HelloJudgement } from "../../membership/id-holders.ts";
+import type { HelloJudgement } from "../../membership/duplicate-id-guard.ts";
 import type { BootId } from "../../model/ids.ts";
 import { isLinkLocal } from "../../model/link-local.ts";
 import { parseAddress } from "../../transport/address.ts";
@@ -64,7 +64,7 @@ export function refusal(code: RefusalCode, message: string, remembered?: BootId)
  * Returns a refusal if a hello does not match this node's protocol, cluster or settings.
  * @param remoteAddress the peer's `host:port`, as this node sees it
  */
-export function refuseMisfit(
+export function refuseMismatch(
   local: LocalIdentity,
   hello: HelloMessage,
   remoteAddress: string,

@@ -23,12 +23,12 @@ import type {
 } from "../../transport/transport.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import type { Message, NodeIdentity } from "../../wire/messages.ts";
-import type { LinkRoom } from "../partitions/outgoing.ts";
+import type { LinkRoom } from "../partitions/replication-sender.ts";
 import { Dialler, type DialOutcome } from "./dialler.ts";
 import { Acceptor, type AcceptorOptions } from "./acceptor.ts";
 import type { LinkEvents } from "./link-events.ts";
 import { LostLinks } from "./lost-links.ts";
-import { Misfits } from "./misfits.ts";
+import { MismatchedPeers } from "./mismatched-peers.ts";
 import { PeerLink, type LinkChannel } from "./peer-link.ts";
 import type { WantedPeer } from "./wanted-peer.ts";
 
@@ -67,7 +67,7 @@ export interface LinksOptions extends Pick<
 }
 
 export class Links {
-  readonly misfits: Misfits;
+  readonly mismatchedPeers: MismatchedPeers;
   readonly #options: LinksOptions;
   readonly #links = new Map<NodeId, PeerLink>();
   /** The members to which this node tries to keep a link. */
@@ -83,7 +83,7 @@ export class Links {
   constructor(options: LinksOptions) {
     this.#options = options;
     this.#timers = options.timers;
-    this.misfits = new Misfits(options.platform.clock);
+    this.mismatchedPeers = new MismatchedPeers(options.platform.clock);
     this.#dialler = new Dialler({
       platform: options.platform,
       transport: options.transport,
@@ -103,7 +103,7 @@ export class Links {
         options.events.strangerRefused(remoteAddress, message);
       },
       pathFailed: (node) => options.events.pathFailed(node),
-      misfit: (refused) => this.misfits.note(refused),
+      mismatch: (refused) => this.mismatchedPeers.note(refused),
       duplicateNode: (refused) => {
         options.events.duplicateNode(refused);
       },
@@ -269,7 +269,7 @@ export class Links {
     if (dialledByUs && kind === "control" && lacksData) this.#dialler.dial(peer.address, "data");
     if (!link.isUp || link.announced) return;
     link.announced = true;
-    this.misfits.linked(peer);
+    this.mismatchedPeers.linked(peer);
     link.dataHeardAt = this.#options.platform.clock.now();
     this.#endPoliteWait(peer.id);
     this.#timers.after(soundLinkMs, () => {
@@ -379,7 +379,7 @@ export class Links {
       // The previous process is gone, because a node of another cluster has its address.
       if (code === "cluster_mismatch") this.#tellAbout(address, "replaced");
     }
-    if (code === "settings_mismatch") this.misfits.note({ address, message });
+    if (code === "settings_mismatch") this.mismatchedPeers.note({ address, message });
     if (code === "boot_too_low" && rememberedBoot !== undefined) events.bootTooLow(rememberedBoot);
     else events.refused(address, code, message);
   }

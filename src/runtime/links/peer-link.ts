@@ -30,9 +30,9 @@ export class PeerLink {
    * suspected.
    */
   doubtedAt: number | undefined;
-  /** Whether anything was sent on the data channel since `StallWatch` last looked. */
+  /** Whether anything was sent on the data channel since `StalledLinkDetector` last looked. */
   hasSentData = false;
-  /** Whether anything arrived on the control channel since `StallWatch` last looked. */
+  /** Whether anything arrived on the control channel since `StalledLinkDetector` last looked. */
   hasHeardControl = false;
   /** The peer has announced that it will leave. */
   goodbye = false;
@@ -68,7 +68,7 @@ export class PeerLink {
   }
 
   set(kind: LinkChannel, channel: MessageChannel, dialledByUs: boolean): void {
-    // Only the receiver can tell a slow channel from a stalled one, and its `StallWatch` does.
+    // Only the receiver can tell a slow channel from a stalled one, and its `StalledLinkDetector` does.
     channel.bePatient();
     this.#slots.set(kind, { channel, dialledByUs });
   }

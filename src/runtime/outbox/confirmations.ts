@@ -11,12 +11,12 @@ import type { Random } from "../../model/random.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { OutboxEntry, SendLoad } from "../../state/envelope/outbox.ts";
-import type { Addresses } from "../calls/addresses.ts";
+import type { AddressCache } from "../calls/address-cache.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { Chore, Housekeeping } from "../scheduler/housekeeping.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
 import type { Turns } from "../turns/turns.ts";
-import type { Courier, CourierOptions } from "./courier.ts";
+import type { DeliveryDispatcher, DeliveryDispatcherOptions } from "./delivery-dispatcher.ts";
 import { recordFailures } from "./record-failures.ts";
 import { retryDelayMs } from "./redelivery.ts";
 import type { Sender } from "./sender.ts";
@@ -36,16 +36,16 @@ export class Answered {
 }
 
 export interface ConfirmationServices extends Pick<
-  CourierOptions,
+  DeliveryDispatcherOptions,
   "registry" | "moves" | "partitions"
 > {
   /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
   readonly random: Random;
   readonly turns: Turns;
-  readonly addresses: Addresses;
+  readonly addresses: AddressCache;
   readonly housekeeping: Housekeeping;
-  readonly courier: Courier;
+  readonly dispatcher: DeliveryDispatcher;
   readonly settled: SettledSends;
   /** Called when a sender has nothing left to deliver or to confirm. */
   readonly onEmpty: (sender: Sender) => void;
@@ -193,12 +193,12 @@ export class Confirmations implements Chore {
   /** Reports a call that cannot arrive again: its last attempt is over, and a majority holds its removal. */
   #settle({ entry, target }: Answered): void {
     const sender = this.#sender;
-    const { partitions, moves, courier, settled } = this.#services;
+    const { partitions, moves, dispatcher, settled } = this.#services;
     // A deploy may have given state to a target that had none when the call left.
     moves.ended(sender.partition, entry);
     const replica = partitions.replica(sender.partition);
     if (replica?.serving !== "primary") return;
-    const until = courier.endOf(entry, replica.deliveryDeadline);
+    const until = dispatcher.endOf(entry, replica.deliveryDeadline);
     settled.note(target, { caller: sender.callerOf(entry.writer), below: entry.number + 1, until });
   }
 

@@ -46,7 +46,7 @@ export class Delivery implements Batch, TurnRequest, Attempt, WheelEntry {
   readonly isInDoubt: boolean;
   /** Receives the end of the attempt, once. */
   end: (end: DeliveryEnd) => void;
-  // The courier sets these four before the calls leave.
+  // The dispatcher sets these four before the calls leave.
   metadata: CallMetadata = plainMetadata;
   settled = 0;
   retry = false;

@@ -22,9 +22,9 @@ import { callKey } from "../../state/forks/logged-commit.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
 import { deltaBytesOf, transactionOf, withDelta } from "../../wire/transaction.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
-import { wakeCost } from "./intake.ts";
+import { wakeCost } from "./memory-backpressure.ts";
 import type { Partitions } from "./partitions.ts";
-import type { PeerBook } from "./peer-book.ts";
+import type { PeerStatusTable } from "./peer-status-table.ts";
 
 /** Placeholders for the fields that only writes need, used when an entity is opened for reading. */
 const readOnly = Object.freeze({
@@ -39,7 +39,7 @@ const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: fa
 
 export interface EntityStoreOptions {
   readonly partitions: Partitions;
-  readonly peers: Pick<PeerBook, "isBackedBy">;
+  readonly peers: Pick<PeerStatusTable, "isBackedBy">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly minCopies: Pick<MinCopies, "holds">;
@@ -78,7 +78,7 @@ export class EntityStore implements Store {
   openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined {
     const replica = this.#partitions.replica(address.partition);
     if (replica?.reads.canRead(seen) !== true) return undefined;
-    this.#partitions.intake.charge(wakeCost(replica, address.name));
+    this.#partitions.backpressure.charge(wakeCost(replica, address.name));
     const heldBy = replica.reads.readableCopies;
     const entity = replica.committedEntity(address.name) ?? Entity.create(address.name);
     this.#partitions.parsed.note(entity);
@@ -120,7 +120,7 @@ export class EntityStore implements Store {
     if (!opened.commitAlone(commit)) return false;
     // Reading `delta` encodes the commit. Without a log nobody needs that, and only the key grows.
     const bytes = this.#hasDisk ? commit.delta.length : Math.max(0, opened.heapBytes - bytesBefore);
-    this.#partitions.intake.charge(bytes);
+    this.#partitions.backpressure.charge(bytes);
     this.#partitions.committedAlone(partition, opened.entity);
     return true;
   }
@@ -135,7 +135,7 @@ export class EntityStore implements Store {
   }
 
   #append(address: EntityAddress, commit: Commit, acks: Acks, turn: Confirmed): void {
-    this.#partitions.intake.charge(deltaBytesOf(commit));
+    this.#partitions.backpressure.charge(deltaBytesOf(commit));
     const now = this.#clock.now();
     const waiter = waiterOf(turn, acks, now);
     const hasSends = this.#hasDisk && sendsCalls(commit);
@@ -199,7 +199,7 @@ export class EntityStore implements Store {
     const { leadership } = replica;
     if (leadership === undefined || this.#minCopies.holds(address.partition)) return undefined;
     if (replica.isFull) throw noRoom(address, replica);
-    this.#partitions.intake.charge(wakeCost(replica, address.name));
+    this.#partitions.backpressure.charge(wakeCost(replica, address.name));
     address.opened = replica.servedSlot(address.name);
     if (address.opened !== undefined) return address.opened;
     const entity = replica.tip(address.name, true);

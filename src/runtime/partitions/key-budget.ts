@@ -14,7 +14,7 @@ import type { Entity } from "../../state/entity.ts";
 import type { Buggify } from "../buggify.ts";
 import { sliceMs } from "../scheduler/time-slice.ts";
 import { KeyTotals } from "./key-totals.ts";
-import type { MemoryWatch } from "./memory-watch.ts";
+import type { MemoryPressureMonitor } from "./memory-pressure-monitor.ts";
 
 type Keys = Pick<Replica<Entity>, "memory" | "pack" | "evict" | "fold">;
 type KeyMemory = Keys["memory"];
@@ -76,7 +76,7 @@ export interface KeyBudgetOptions {
   readonly disk: { readonly mayEvict: boolean; readonly backlogBytes: number } | undefined;
   readonly isBusy: (entity: EntityName) => boolean;
   /** Returns the watch over the process's whole memory. */
-  readonly watch: () => Pick<MemoryWatch, "look" | "isScarce" | "level" | "share">;
+  readonly watch: () => Pick<MemoryPressureMonitor, "look" | "isScarce" | "level" | "share">;
   /** Stops the node. */
   readonly giveUp: (error: LatticeError) => void;
   readonly buggify?: Pick<Buggify, "evictAlways" | "keyBudgetBytes"> | undefined;

@@ -60,7 +60,7 @@ export class KeyPacker {
     this.#scan = new PacedScan(options.timers, pace, (partition) => this.#packIdle(partition));
   }
 
-  /** Call this for every partition in every round of `CopyRounds`. */
+  /** Call this for every partition in every round of `AntiEntropy`. */
   endRound(partition: PartitionId, round = 0): void {
     const { budget, buggify } = this.#options;
     const isTime = (round + partition) % roundsPerAge === 0 || buggify?.packsEarly === true;

@@ -6,7 +6,7 @@ import type { HybridTime } from "../../model/time.ts";
 import type { ForkNews, RoleChange } from "../../replication/effect.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { ReplicationMessage } from "../../wire/replication-messages.ts";
-import type { LinkRoom } from "./outgoing.ts";
+import type { LinkRoom } from "./replication-sender.ts";
 
 export interface PartitionEvents {
   /** Called when this process starts or stops serving a partition, or learns of a new primary. */

@@ -17,7 +17,7 @@ import { entityOf } from "../context/call-chain.ts";
 import { DueQueue, notQueued, type QueueItem } from "../scheduler/due-queue.ts";
 import { LinkedList, type Link } from "../scheduler/linked-list.ts";
 import type { EntityQueue } from "./entity-queue.ts";
-import { allowedMsOf, isAsHurried } from "./shedding.ts";
+import { allowedMsOf, isAsHurried } from "./load-shedder.ts";
 import { isPartOfCall, isUnattended, isWatched } from "./turn-request.ts";
 import type { Turn } from "./turn.ts";
 

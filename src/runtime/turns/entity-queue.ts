@@ -1,6 +1,6 @@
 /**
  * The turns that wait for one entity, in order of arrival. A nested call waits like any other, and
- * `circles.ts` ends the waits that are deadlocks.
+ * `deadlock-detector.ts` ends the waits that are deadlocks.
  */
 import { expireOperation } from "../../definition/expiry.ts";
 import { assert } from "../../model/assert.ts";
@@ -9,7 +9,7 @@ import type { EntityName } from "../../model/ids.ts";
 import { isYounger, type Age } from "./age.ts";
 import type { Turn } from "./turn.ts";
 import type { Lock } from "./transaction-part.ts";
-import type { KeyShedding } from "./key-shedding.ts";
+import type { KeyLoadShedder } from "./key-load-shedder.ts";
 
 interface Locks {
   readonly held: Lock[];
@@ -18,7 +18,7 @@ interface Locks {
   /** Whether the last readers went on to write. The next then get the key alone, or all but one would run again. */
   expectsWrites: boolean;
   /** Is present once a lock has had to wait. */
-  shedding: KeyShedding | undefined;
+  shedder: KeyLoadShedder | undefined;
 }
 
 export class EntityQueue {
@@ -28,12 +28,12 @@ export class EntityQueue {
   /** Is present while transactions hold the entity or wait for it (`key-locks.ts`). */
   locks: Locks | undefined = undefined;
   /** Is present once the root of a transaction has had to wait here. */
-  shedding: KeyShedding | undefined = undefined;
+  shedder: KeyLoadShedder | undefined = undefined;
   /** How many of the waiting turns run users' code. */
   callCount = 0;
   /**
    * Whether a holder was aborted to end a deadlock, and the nested calls that waited for it have yet
-   * to run. They go first, or every call that is ahead of them could close the same circle again.
+   * to run. They go first, or every call that is ahead of them could close the same cycle again.
    */
   hasGivenWay = false;
   readonly #all = new Line();

@@ -4,7 +4,7 @@
  * Transactions follow wound–wait (Rosenkrantz, Stearns, Lewis 1978): they always wait, oldest first,
  * and a holder gives way to an older transaction or nested call. Plain handlers cannot be undone, so
  * they give way to nobody. In any deadlock, the youngest chain therefore holds a key by a plain handler,
- * and `circles.ts` ends those.
+ * and `deadlock-detector.ts` ends those.
  *
  * The probes of 0.7.0 stop at locks. While such a node is a member, a nested call therefore follows wait–die
  * where it meets a transaction, and so does a transaction that a plain handler has called.
@@ -14,7 +14,7 @@ import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import { isYounger, type Age } from "./age.ts";
 import { EntityQueue, isExpiry } from "./entity-queue.ts";
-import { allowedOf, KeyShedding } from "./key-shedding.ts";
+import { allowedOf, KeyLoadShedder } from "./key-load-shedder.ts";
 import type { Contender, Lock, Rank } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
 
@@ -54,16 +54,16 @@ export class KeyLocks {
   /** Asks for a lock, or for a higher mode. It may be granted before this returns. */
   want(lock: Lock): void {
     const queue = this.#queueOf(lock);
-    const { wanted, shedding } = queue.locks!;
+    const { wanted, shedder } = queue.locks!;
     const { rank } = lock.owner!;
     if (lock.mode === "shared") queue.locks!.expectsWrites = true;
     const aheadCount = wanted.findLastIndex(({ owner }) => !precedes(rank, owner!.rank)) + 1;
-    if (lock.mode === "none" && shedding?.isHopeless(allowedOf(lock), aheadCount) === true)
+    if (lock.mode === "none" && shedder?.isHopeless(allowedOf(lock), aheadCount) === true)
       return lock.shed();
     wanted.splice(aheadCount, 0, lock);
     this.review(queue);
     if (queue.locks?.wanted[0] === undefined) return;
-    queue.locks.shedding ??= new KeyShedding();
+    queue.locks.shedder ??= new KeyLoadShedder();
     this.#queues.watch(queue);
   }
 
@@ -75,9 +75,9 @@ export class KeyLocks {
   /** Ends a lock, or the wait for it. */
   release(lock: Lock): void {
     const queue = this.#queueOf(lock);
-    const { held, wanted, shedding } = queue.locks!;
+    const { held, wanted, shedder } = queue.locks!;
     if (lock.mode !== "none")
-      shedding?.noteReleased(lock.deadlineAt, allowedOf(lock), this.#queues.now());
+      shedder?.noteReleased(lock.deadlineAt, allowedOf(lock), this.#queues.now());
     remove(held, lock);
     if (lock.mode === "exclusive") queue.locks!.expectsWrites &&= lock.wanted === "exclusive";
     else if (lock.mode !== lock.wanted) remove(wanted, lock);
@@ -138,7 +138,7 @@ export class KeyLocks {
 
   /** Refuses the locks that come too late, and returns the next one that can be granted, if any. */
   #grant(queue: EntityQueue): Lock | undefined {
-    const late = queue.locks?.shedding?.takeLateLocks(queue.locks.wanted, this.#queues.now());
+    const late = queue.locks?.shedder?.takeLateLocks(queue.locks.wanted, this.#queues.now());
     if (late !== undefined) for (const lock of late) lock.shed();
     const lock = queue.locks?.wanted[0];
     if (lock === undefined || queue.running !== undefined || !this.#admit(lock, queue))
@@ -147,14 +147,14 @@ export class KeyLocks {
   }
 
   #admit(lock: Lock, queue: EntityQueue): boolean {
-    const { held, expectsWrites, shedding } = queue.locks!;
+    const { held, expectsWrites, shedder } = queue.locks!;
     const mode = expectsWrites ? "exclusive" : lock.wanted;
     const other = held[0] === lock ? held[1] : held[0];
     if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive")) return false;
     if (lock.mode === "none") {
       if (this.#comesAfterTurns(lock.owner!.rank, queue)) return false;
       held.push(lock);
-      shedding?.noteGranted(this.#queues.now());
+      shedder?.noteGranted(this.#queues.now());
     }
     assert(mode !== "exclusive" || held.length === 1, "an exclusive lock has no other beside it");
     lock.mode = mode;
@@ -171,7 +171,7 @@ export class KeyLocks {
   #queueOf({ address: { name } }: Lock): EntityQueue {
     let queue = this.#queues.all.get(name);
     if (queue === undefined) this.#queues.all.set(name, (queue = new EntityQueue(name)));
-    queue.locks ??= { held: [], wanted: [], expectsWrites: false, shedding: undefined };
+    queue.locks ??= { held: [], wanted: [], expectsWrites: false, shedder: undefined };
     return queue;
   }
 }

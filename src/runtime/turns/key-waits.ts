@@ -4,7 +4,7 @@
  *
  * The locks follow wound–wait like those of a transaction (`key-locks.ts`), so nothing deadlocks or
  * starves. But nothing has been done under them, so to give way is only to line up again. The callers
- * of a nested call hold keys meanwhile, so it is aborted if `circles.ts` finds a deadlock. An `onExpire`
+ * of a nested call hold keys meanwhile, so it is aborted if `deadlock-detector.ts` finds a deadlock. An `onExpire`
  * is aborted rather than let go of its own key, because no call may overtake it.
  */
 import { assert } from "../../model/assert.ts";
@@ -13,7 +13,7 @@ import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { hybridTicksPerMs, type HybridTime } from "../../model/time.ts";
 import { isOfExpiry } from "./age.ts";
-import type { Circles } from "./circles.ts";
+import type { DeadlockDetector } from "./deadlock-detector.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { isExpiry } from "./entity-queue.ts";
 import type { KeyLocks } from "./key-locks.ts";
@@ -32,7 +32,7 @@ const locksAheadMax = 1_024;
 /** What the waits need from `Turns`. */
 interface Host {
   readonly locks: KeyLocks;
-  readonly circles: Circles;
+  readonly deadlockDetector: DeadlockDetector;
   timeAt(now: number): HybridTime;
   /** Does some work for a turn when no turn is running, possibly at once. */
   soon(turn: Turn, work: () => void): void;
@@ -132,7 +132,9 @@ export class KeyWait {
   }
 
   follow(probe: Probe): Finding | Promise<Finding> {
-    return this.#turn === undefined ? null : this.#waits.host.circles.followOnce(this.#turn, probe);
+    return this.#turn === undefined
+      ? null
+      : this.#waits.host.deadlockDetector.followOnce(this.#turn, probe);
   }
 
   get #isReady(): boolean {

@@ -4,7 +4,7 @@
  */
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import type { Shedding } from "./shedding.ts";
+import type { LoadShedder } from "./load-shedder.ts";
 import { isUnattended } from "./turn-request.ts";
 import type { TurnServices } from "./turn-services.ts";
 import type { Turn } from "./turn.ts";
@@ -12,12 +12,12 @@ import type { Turn } from "./turn.ts";
 export class OpenTurns {
   readonly #open = new TransientMap<number, Turn>();
   readonly #wheel: DeadlineWheel;
-  readonly #shedding: Shedding;
+  readonly #shedder: LoadShedder;
   #openedCount = 0;
 
-  constructor({ clock, timers }: TurnServices["platform"], shedding: Shedding) {
+  constructor({ clock, timers }: TurnServices["platform"], shedder: LoadShedder) {
     this.#wheel = new DeadlineWheel(clock, timers);
-    this.#shedding = shedding;
+    this.#shedder = shedder;
   }
 
   values(): Turn[] {
@@ -29,7 +29,7 @@ export class OpenTurns {
     this.#noteOpen(turn);
     if (turn.deadlineAt === Infinity) return;
     this.#wheel.cancel(turn);
-    const endsAt = turn.phase === "waiting" ? this.#shedding.lastStartAt(turn) : turn.deadlineAt;
+    const endsAt = turn.phase === "waiting" ? this.#shedder.lastStartAt(turn) : turn.deadlineAt;
     this.#wheel.add(turn, endsAt - now, now);
   }
 

@@ -141,7 +141,7 @@ export interface Calls {
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask;
 }
 
-/** A search for a deadlock, on its way along open calls (`circles.ts`). */
+/** A search for a deadlock, on its way along open calls (`deadlock-detector.ts`). */
 export interface Probe {
   /** The key that has sent the probe. */
   readonly origin: EntityName;
@@ -151,7 +151,7 @@ export interface Probe {
   readonly age: Age;
 }
 
-/** What a probe has found, until a call has been aborted for it: a circle, or a node that cannot answer. */
+/** What a probe has found, until a call has been aborted for it: a cycle, or a node that cannot answer. */
 export type Finding = "circle" | "unknown" | null;
 
 /** A call that a probe can follow. */

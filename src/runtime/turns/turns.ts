@@ -8,7 +8,7 @@
  *
  * A call runs at once unless another is running synchronously, turns are paused, or they have spent
  * their slice of the event loop. Then it waits in the backlog (`backlog.ts`), and is refused if it
- * cannot begin in time (`shedding.ts`).
+ * cannot begin in time (`load-shedder.ts`).
  *
  * An entity has a queue only while a turn holds it, so a synchronous handler costs one map lookup.
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
@@ -27,7 +27,7 @@ import type { HookLists, Prelude } from "../hooks.ts";
 import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
-import { Circles } from "./circles.ts";
+import { DeadlockDetector } from "./deadlock-detector.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { FetchWaits } from "./fetch-waits.ts";
@@ -35,7 +35,7 @@ import { OpenTurns } from "./open-turns.ts";
 import { OutcomeCounts } from "./outcome-counts.ts";
 import type { Confirmation, Finding, Probe, Store, TurnOutcome } from "./ports.ts";
 import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
-import { allowedMsOf, mayHaveRun, mayShed, Shedding } from "./shedding.ts";
+import { allowedMsOf, mayHaveRun, mayShed, LoadShedder } from "./load-shedder.ts";
 import { StatelessStore } from "./stateless-store.ts";
 import { Transactions } from "./transaction.ts";
 import { Turn, type TurnWatcher } from "./turn.ts";
@@ -58,11 +58,11 @@ import type { TurnEnds } from "./turn-answers.ts";
 import { TurnRunner } from "./turn-runner.ts";
 import { isUpgraded, type TurnServices } from "./turn-services.ts";
 import { KeyLocks } from "./key-locks.ts";
-import { isWaitingRoot, KeyShedding } from "./key-shedding.ts";
+import { isWaitingRoot, KeyLoadShedder } from "./key-load-shedder.ts";
 import { KeyWaits } from "./key-waits.ts";
 import { stallOf } from "../context/journal/endings.ts";
 import type { Opening } from "../context/journal/step.ts";
-import { RootLines } from "./root-lines.ts";
+import { TransactionQueues } from "./transaction-queues.ts";
 import type { TransactionPart } from "./transaction-part.ts";
 
 /** How long a node with a full backlog works without yielding before it refuses clients' calls. */
@@ -71,7 +71,7 @@ const fullSliceMsMax = 250;
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
   readonly locks: KeyLocks;
-  readonly circles: Circles;
+  readonly deadlockDetector: DeadlockDetector;
   readonly outcomes: OutcomeCounts;
   /** Whether calls are refused as on a stopped node, unless they are part of work that has begun. */
   refusesCalls = false;
@@ -96,8 +96,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #backlog = new Backlog();
   readonly #fetchWaits: FetchWaits;
   readonly #keyWaits: KeyWaits;
-  readonly #rootLines: RootLines;
-  readonly #shedding = new Shedding();
+  readonly #transactionQueues: TransactionQueues;
+  readonly #shedder = new LoadShedder();
   readonly #asyncCosts = new WeakMap<RegisteredOperation, AsyncCost>();
 
   constructor(services: TurnServices, hooks: HookLists) {
@@ -105,7 +105,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#hooks = hooks;
     const { clock, timers } = services.platform;
     this.#maker = new TurnMaker(services, hooks, this);
-    this.#open = new OpenTurns(services.platform, this.#shedding);
+    this.#open = new OpenTurns(services.platform, this.#shedder);
     const onOpened = (): void => {
       for (const beforeTurns of hooks.beforeTurns) beforeTurns();
     };
@@ -127,7 +127,7 @@ export class Turns implements TurnWatcher, TurnEnds {
           ? turn
           : { ageTime: services.store.timeAt(turn.request.arrivedAt), ageId: "" },
       now: () => this.#now(),
-      watch: (queue) => this.circles.watch(queue),
+      watch: (queue) => this.deadlockDetector.watch(queue),
       checksAll: services.settings.checksAll,
       areLocksProbed: () => isUpgraded(services),
       refuse: (turn) => this.abort(turn, this.#letGo(turn)),
@@ -136,20 +136,20 @@ export class Turns implements TurnWatcher, TurnEnds {
         this.#takeUpIfFree();
       },
     });
-    this.circles = new Circles({
+    this.deadlockDetector = new DeadlockDetector({
       timers,
       queueOf: (name) => this.#queues.get(name),
       refuse: (turn, why) => this.abort(turn, this.#letGo(turn, why)),
     });
     this.#keyWaits = new KeyWaits({
       locks: this.locks,
-      circles: this.circles,
+      deadlockDetector: this.deadlockDetector,
       timeAt: (now) => services.store.timeAt(now),
       soon: (turn, work) => this.#soon(turn, work),
       begin: (turn) => this.#beginLocked(turn),
       refuse: (turn) => this.abort(turn, this.#letGo(turn)),
     });
-    this.#rootLines = new RootLines({
+    this.#transactionQueues = new TransactionQueues({
       now: () => this.#now(),
       afterJobs: (run) => void Promise.resolve().then(() => timers.defer(run)),
       soon: (turn, work) => this.#soon(turn, work),
@@ -365,7 +365,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Whether transactions wait in line, and are about to commit one by one. */
   get hasRootsInLine(): boolean {
-    return !this.#rootLines.isEmpty;
+    return !this.#transactionQueues.isEmpty;
   }
 
   metHeldKey(turn: Turn, held: EntityAddress): void {
@@ -382,7 +382,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #beginLocked(turn: Turn): void {
     const now = this.#now();
-    if (now >= this.#shedding.lastStartAt(turn))
+    if (now >= this.#shedder.lastStartAt(turn))
       return this.settle(turn, failed(this.#overdue(turn, now)));
     turn.heldKey = undefined;
     this.#beginUnlessMoving(turn, this.#queues.get(turn.name), now);
@@ -451,17 +451,17 @@ export class Turns implements TurnWatcher, TurnEnds {
     const queue = this.#queues.get(turn.queueName);
     if (queue?.running !== turn) return;
     if (queue.hasNested) this.locks.review(queue);
-    this.circles.watch(queue);
+    this.deadlockDetector.watch(queue);
   }
 
   /** Ends the waits for a key that are deadlocks, now or once that is known. */
   #reviewWaits(queue: EntityQueue): void {
     this.locks.review(queue);
-    this.circles.watch(queue);
+    this.deadlockDetector.watch(queue);
   }
 
   follow(turn: Turn, probe: Probe): Promise<Finding> {
-    return this.circles.follow(turn, probe);
+    return this.deadlockDetector.follow(turn, probe);
   }
 
   resume(turn: Turn, goOn: () => void): void {
@@ -573,7 +573,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #backlogRefusal(turn: Turn, now: number): LatticeError | undefined {
     const hasNoRoom = this.#isFull(heapBytesOf(turn)) && !this.#mayMakeRoom(turn, now);
-    const isHopeless = this.#shedding.isHopeless(turn, this.#backlog.expectedWaitMs(turn));
+    const isHopeless = this.#shedder.isHopeless(turn, this.#backlog.expectedWaitMs(turn));
     return hasNoRoom || isHopeless ? this.#shed(turn, now) : undefined;
   }
 
@@ -626,7 +626,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #placeLate(turn: Turn, now: number): void {
     const { request } = turn;
-    const lastAt = isUnattended(request) ? request.deadlineAt : this.#shedding.lastStartAt(turn);
+    const lastAt = isUnattended(request) ? request.deadlineAt : this.#shedder.lastStartAt(turn);
     if (now >= lastAt) this.settle(turn, failed(this.#overdue(turn, now)));
     else if (this.placedCount > limits.callsPerNodeMax && mayShed(turn)) {
       this.settle(turn, failed(failures.nodeOverloaded(turn)));
@@ -641,19 +641,19 @@ export class Turns implements TurnWatcher, TurnEnds {
   #overdue(turn: Turn, now: number): LatticeError {
     if (!mayShed(turn)) return failures.expired(turn);
     this.#backlog.noteOverdue(turn);
-    this.#queues.get(turn.queueName)?.shedding?.noteLate(allowedMsOf(turn));
+    this.#queues.get(turn.queueName)?.shedder?.noteLate(allowedMsOf(turn));
     return this.#shed(turn, now);
   }
 
   #shed(turn: Turn, now: number): LatticeError {
-    this.#shedding.noteShed(turn, now);
+    this.#shedder.noteShed(turn, now);
     const holder = this.#queues.get(turn.queueName)?.running;
     return failures.shed(turn, now, mayHaveRun(turn, holder, this.#services.store));
   }
 
   /** Runs a turn, or queues it if its entity is busy. */
   #place(turn: Turn, now: number): void {
-    if (this.#rootLines.hold(turn)) return;
+    if (this.#transactionQueues.hold(turn)) return;
     const mayWait = this.#queues.size > 0 && turn.isExclusive;
     const queue = mayWait ? this.#queues.get(turn.queueName) : undefined;
     if (queue === undefined || (turn.operation.passesIntents === true && queue.hasIntent)) {
@@ -696,7 +696,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (queue.waitingCount >= limits.entityQueueMax) return failures.entityOverloaded(turn);
     if (isWaitingRoot(turn)) {
       const allowedMs = allowedMsOf(turn);
-      if ((queue.shedding ??= new KeyShedding()).isHopeless(allowedMs, queue.callCount))
+      if ((queue.shedder ??= new KeyLoadShedder()).isHopeless(allowedMs, queue.callCount))
         return this.#shed(turn, this.#now());
     }
     return undefined;
@@ -743,7 +743,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const pausedAt = this.#now();
     this.meter.pause(turn, pausedAt);
     this.#leaveTimeFor(turn, pausedAt);
-    if (turn.part?.isRoot === true) this.#rootLines.began(turn);
+    if (turn.part?.isRoot === true) this.#transactionQueues.began(turn);
     if (runner !== this.#statelessRunner)
       this.#services.moves?.began(request.address.partition, turn, operation);
     if (turn.isExclusive) this.#holdEntity(turn, queue);
@@ -814,7 +814,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   #free(turn: Turn): void {
     this.#services.moves?.ended(turn.request.address.partition, turn);
     this.#freeEntity(turn);
-    if (turn.part?.isRoot === true) this.#rootLines.ended(turn);
+    if (turn.part?.isRoot === true) this.#transactionQueues.ended(turn);
   }
 
   #freeEntity(turn: Turn): void {
@@ -822,7 +822,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (queue?.running !== turn) return;
     queue.running = undefined;
     if (queue.hasNested && turn.rollback?.isRetried === true) queue.hasGivenWay = true;
-    queue.shedding?.noteReleased(turn.deadlineAt, allowedMsOf(turn), this.#now());
+    queue.shedder?.noteReleased(turn.deadlineAt, allowedMsOf(turn), this.#now());
     this.#release(queue, turn.request.address.functionName);
   }
 
@@ -841,16 +841,16 @@ export class Turns implements TurnWatcher, TurnEnds {
   #runQueue(queue: EntityQueue, now: number): void {
     this.locks.review(queue);
     if (queue.isHeld) return;
-    if (queue.shedding !== undefined)
-      for (const late of queue.shedding.lateRoots(queue, now))
+    if (queue.shedder !== undefined)
+      for (const late of queue.shedder.lateRoots(queue, now))
         this.#cutOff(late, this.#shed(late, now));
     const turn = queue.shift();
     if (turn === undefined) {
       this.#forget(queue);
       return;
     }
-    if (now < this.#shedding.lastStartAt(turn)) {
-      if (!turn.operation.isInternal) queue.shedding?.noteGranted(now);
+    if (now < this.#shedder.lastStartAt(turn)) {
+      if (!turn.operation.isInternal) queue.shedder?.noteGranted(now);
       this.#beginUnlessMoving(turn, queue, now);
     } else this.settle(turn, failed(this.#overdue(turn, now)));
     this.#release(queue, turn.request.address.functionName);
@@ -875,7 +875,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   settle(turn: Turn, outcome: TurnOutcome): void {
     const resultBytes = resultBytesOf(turn.request, outcome);
     this.outcomes.note(turn, outcome, resultBytes);
-    if (turn.hasRun && turn.queuedMs > 0) this.#shedding.noteEnded(turn, this.#now());
+    if (turn.hasRun && turn.queuedMs > 0) this.#shedder.noteEnded(turn, this.#now());
     this.#report(turn, outcome);
     if (turn.operation.isInternal || resultBytes > largeResultBytes) this.meter.skip();
   }

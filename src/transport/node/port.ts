@@ -20,7 +20,7 @@ import {
   unfinishedHandshakeCountMax,
 } from "../limits.ts";
 import type { Certificate } from "./certificate.ts";
-import { Stragglers } from "./stragglers.ts";
+import { ConnectionDrainer } from "./connection-drainer.ts";
 import { ignoreUpgrades, isWebSocket } from "./upgrades.ts";
 
 const checkIntervalMs = 1000;
@@ -90,7 +90,7 @@ export function openPort(hasTls: boolean, certificate: Certificate | undefined):
 
 function portOf(server: PortServer, speakers: readonly Server[], closed?: () => void): Port {
   const unfinished = limitUnfinished(server, speakers);
-  const sockets = new Stragglers();
+  const sockets = new ConnectionDrainer();
   server.on("connection", (socket) => {
     sockets.add(socket);
   });

@@ -9,7 +9,7 @@ import type { Duplex } from "node:stream";
 import type { Timers } from "../../platform/platform.ts";
 import { acceptsEvents } from "../http.ts";
 import { refusalThrough, type PortPolicy } from "./port-policy.ts";
-import { Stragglers } from "./stragglers.ts";
+import { ConnectionDrainer } from "./connection-drainer.ts";
 import { ignoreUpgrades, isWebSocket } from "./upgrades.ts";
 import {
   answer,
@@ -55,7 +55,7 @@ export function shareServer(
   timers: Timers,
 ): () => void {
   const emit = server.emit.bind(server);
-  const inUse = new Stragglers();
+  const inUse = new ConnectionDrainer();
   let isShared = true;
   server.emit = (event, ...args) => {
     if (event !== "request" && event !== "upgrade") return emit(event, ...args);

@@ -1,7 +1,7 @@
 /** Three nodes on virtual time, and the load balancer and the slow link in front of them. */
 import { crdt, defineFunction, transaction } from "../../../src/entry/main.ts";
 import { answerClient } from "../../../src/gateway/client-route.ts";
-import { HangUps } from "../../../src/gateway/hang-ups.ts";
+import { AbandonedCallLimiter } from "../../../src/gateway/abandoned-call-limiter.ts";
 import type { Principal } from "../../../src/model/principal.ts";
 import { checkNodeOptions } from "../../../src/node/options.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
@@ -39,13 +39,13 @@ export async function startGrid() {
   const given = { ledger, desk };
   const { functions } = checkNodeOptions({ functions: given, listen: { port: 7400 } });
   await cluster.form(hosts, { functions, partitionCount: 8 });
-  const hangUps = new HangUps(cluster.time.clock);
+  const limiter = new AbandonedCallLimiter(cluster.time.clock);
 
   /** Answers like a node behind a proxy that passes on only whole answers. */
   async function ask(host: string, body: Uint8Array, principal = guest) {
     const { node, platform } = cluster.nodes.get(host)!;
     const http = { method: "POST", headers: {}, readBody: () => Promise.resolve(body) };
-    const answer = await answerClient(node, { http, principal } as never, hangUps, platform.timers);
+    const answer = await answerClient(node, { http, principal } as never, limiter, platform.timers);
     if (answer.body instanceof Uint8Array) return { ...answer, body: answer.body.slice() };
     let text = "";
     for await (const part of answer.body) text += part;

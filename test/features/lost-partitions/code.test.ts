@@ -39,8 +39,8 @@ for (const { way, hasBucket } of recoveries)
       await bank.until(id, () => survivor.parts.cluster.members.get(id)?.status === "dead");
       survivor.forget(id);
     }
-    const { refounder } = survivor.parts.feature(lostPartitionsFeature)!;
-    const said = recoveryText(await time.settled(refounder.recover(true))).join();
+    const { partitionRecovery } = survivor.parts.feature(lostPartitionsFeature)!;
+    const said = recoveryText(await time.settled(partitionRecovery.recover(true))).join();
     assert.match(said, hasBucket ? /1 earlier release is lost \(2\)/ : /releases is lost \(2, 1\)/);
     // After this rollback, no node has the code of release 3, so the next one reads it from the store.
     const rollBack = (to: number) =>

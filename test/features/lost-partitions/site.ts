@@ -79,7 +79,7 @@ export async function setUp({ hasBucket = true, functions, ...options }: SiteOpt
   await time.sleep(25_000);
   const recover = (mayStartEmpty = false, id = "a") =>
     time.settled(
-      bank.node(id).parts.feature(lostPartitionsFeature)!.refounder.recover(mayStartEmpty),
+      bank.node(id).parts.feature(lostPartitionsFeature)!.partitionRecovery.recover(mayStartEmpty),
     );
   const untilDead = (id: string) =>
     bank.until(id, () => bank.node("a").parts.cluster.members.get(id)?.status === "dead");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { timersFeature } from "../../../src/features/timers/feature.ts";
-import type { Happening } from "../../../src/runtime/diagnostics/announcer.ts";
+import type { Happening } from "../../../src/runtime/diagnostics/event-publisher.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 

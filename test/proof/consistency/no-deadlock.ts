@@ -86,7 +86,11 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
 /** Whoever comes waits, whoever it has to wait for. */
 function patientPlant(): Plant {
   const plant = Plant.create();
-  plant.change("src/runtime/turns/circles.ts", "if (!mayDeadlock(queue)) return;", "return;");
+  plant.change(
+    "src/runtime/turns/deadlock-detector.ts",
+    "if (!mayDeadlock(queue)) return;",
+    "return;",
+  );
   return plant;
 }
 

@@ -113,12 +113,12 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
 function hastyPlant(): Plant {
   const plant = Plant.create();
   const settings = [
-    ["src/membership/detection/pace.ts", "probeIntervalMs", "1000", "100"],
-    ["src/membership/detection/pace.ts", "timeoutMsMin", "500", "50"],
-    ["src/membership/detection/pace.ts", "timeoutMsMax", "2000", "50"],
-    ["src/membership/detection/pace.ts", "healthMax", "8", "1"],
+    ["src/membership/detection/probe-timing.ts", "probeIntervalMs", "1000", "100"],
+    ["src/membership/detection/probe-timing.ts", "timeoutMsMin", "500", "50"],
+    ["src/membership/detection/probe-timing.ts", "timeoutMsMax", "2000", "50"],
+    ["src/membership/detection/probe-timing.ts", "healthMax", "8", "1"],
     ["src/membership/detection/suspicions.ts", "longestFactor", "6", "1"],
-    ["src/runtime/partitions/peer-book.ts", "silentSuspectMs", "2_000", "100"],
+    ["src/runtime/partitions/peer-status-table.ts", "silentSuspectMs", "2_000", "100"],
   ] as const;
   for (const [file, name, usual, hasty] of settings) {
     const toggle = `process.on("SIGUSR2", () => (${name} = ${name} === ${usual} ? ${hasty} : ${usual}));`;

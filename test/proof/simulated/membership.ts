@@ -101,7 +101,11 @@ function faultyPlant(): Plant {
     "pushPullIntervalMs = 30_000",
     "pushPullIntervalMs = 100",
   );
-  plant.change(`${room}/detection/verdicts.ts`, "latenessMsMax = 50", "latenessMsMax = Infinity");
+  plant.change(
+    `${room}/detection/failure-detector.ts`,
+    "latenessMsMax = 50",
+    "latenessMsMax = Infinity",
+  );
   plant.change(
     `${room}/detection/prober.ts`,
     "} else if (!probe.askedHelpers) {",

@@ -4,14 +4,17 @@ import { test } from "node:test";
 import type { Member } from "../../../src/membership/member.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { limits } from "../../../src/model/limits.ts";
-import { Announcer, type Happening } from "../../../src/runtime/diagnostics/announcer.ts";
+import {
+  EventPublisher,
+  type Happening,
+} from "../../../src/runtime/diagnostics/event-publisher.ts";
 import { EventFeed } from "../../../src/runtime/diagnostics/event-feed.ts";
 import { EventLog } from "../../../src/runtime/diagnostics/event-log.ts";
 import type { EventReader } from "../../../src/runtime/diagnostics/event-reader.ts";
 import { memberEvents } from "../../../src/runtime/diagnostics/member-events.ts";
 import { movedCount } from "../../../src/runtime/diagnostics/moved-count.ts";
 import type { NodeEvent } from "../../../src/runtime/diagnostics/node-event.ts";
-import { PartitionNews } from "../../../src/runtime/diagnostics/partition-news.ts";
+import { RoleChangeReporter } from "../../../src/runtime/diagnostics/role-change-reporter.ts";
 import { ReplicationWatch } from "../../../src/runtime/diagnostics/replication-watch.ts";
 import type { Logger } from "../../../src/platform/platform.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
@@ -30,11 +33,11 @@ async function rest(reader: EventReader): Promise<NodeEvent[]> {
   return events;
 }
 
-/** An announcer whose log is silent, and a reader of it. */
+/** A publisher whose log is silent, and a reader of it. */
 function announced() {
   const time = new VirtualTime({ seed: 1 });
   const feed = new EventFeed();
-  const events = new Announcer(time.clock, new EventLog(time.timers, silentLogger), feed);
+  const events = new EventPublisher(time.clock, new EventLog(time.timers, silentLogger), feed);
   return { time, feed, events };
 }
 
@@ -167,7 +170,7 @@ void test("what the record of a member becomes says what happened to it", () => 
 
 void test("a role is told when it begins and ends, however often it is confirmed", () => {
   const { feed, events } = announced();
-  const news = new PartitionNews(events);
+  const roleChanges = new RoleChangeReporter(events);
   const reader = feed.read();
   const change = (number: number, serving: Serving): void => {
     const role = serving === "primary" ? "primary" : "follower";
@@ -180,7 +183,7 @@ void test("a role is told when it begins and ends, however often it is confirmed
       primary: "a#1",
       genesis: "",
     };
-    news.roleChanged(7, roleChange);
+    roleChanges.roleChanged(7, roleChange);
   };
   for (const [number, serving] of [
     [1, "primary"],
@@ -214,19 +217,19 @@ void test("a role is told when it begins and ends, however often it is confirmed
 
 void test("who leads a partition tells who came and went among its owners", async () => {
   const { feed, events } = announced();
-  const news = new PartitionNews(events);
+  const roleChanges = new RoleChangeReporter(events);
   const set = (processes: readonly string[], previous: readonly string[] = []) => ({
     processes,
     position: 1,
     previous: previous.length === 0 ? [] : [{ processes: previous, position: 1, hasDisks: false }],
   });
-  news.ownersChanged(1, set(["a#1", "b#1"], ["a#1"]), true); // nobody reads yet
+  roleChanges.ownersChanged(1, set(["a#1", "b#1"], ["a#1"]), true); // nobody reads yet
   const reader = feed.read();
-  news.ownersChanged(1, set(["a#1", "c#1"]), true);
-  news.ownersChanged(1, set(["a#1", "c#1"]), true);
-  news.ownersChanged(2, set(["b#1", "a#1"]), false); // as a follower
-  news.ownersChanged(2, set(["a#1"]), true); // it has taken over from b
-  news.ownersChanged(3, set(["a#1", "b#1"], ["a#1"]), true); // born here, and shared
+  roleChanges.ownersChanged(1, set(["a#1", "c#1"]), true);
+  roleChanges.ownersChanged(1, set(["a#1", "c#1"]), true);
+  roleChanges.ownersChanged(2, set(["b#1", "a#1"]), false); // as a follower
+  roleChanges.ownersChanged(2, set(["a#1"]), true); // it has taken over from b
+  roleChanges.ownersChanged(3, set(["a#1", "b#1"], ["a#1"]), true); // born here, and shared
   feed.close();
   assert.deepEqual(
     (await rest(reader)).map(({ at: _, ...event }) => event as unknown),
@@ -292,7 +295,7 @@ void test("a burst is one line of the log per kind, with names up to a bound", a
     child: () => logger,
   };
   const feed = new EventFeed();
-  const events = new Announcer(time.clock, new EventLog(time.timers, logger), feed);
+  const events = new EventPublisher(time.clock, new EventLog(time.timers, logger), feed);
   const tell = (...happenings: readonly Happening[]): void => {
     for (const happening of happenings) events.tell(happening);
   };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
-import { Intake } from "../../../src/runtime/partitions/intake.ts";
+import { MemoryBackpressure } from "../../../src/runtime/partitions/memory-backpressure.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const upTo = (length: number) => Array.from({ length }, (_, at) => at);
@@ -93,21 +93,21 @@ async function followSlowly(messageBytes: number) {
     work();
     return true;
   };
-  const intake: Intake = new Intake({
+  const backpressure: MemoryBackpressure = new MemoryBackpressure({
     clock,
     timers,
     cold,
     defects: { run },
     budget: { step: () => ++sliceCount < 0, retry: () => undefined, isDiskBehind: false },
     pauseCalls: () => () => undefined,
-    announce: () => announced.push(intake.isBehind),
+    announce: () => announced.push(backpressure.isBehind),
   });
   const read = (): void => {
-    intake.charge(5_000);
+    backpressure.charge(5_000);
     cold.blockedMs += 1;
   };
   for (let count = 0; count < 30; count++) {
-    if (intake.mustWait) intake.postpone("b", messageBytes, read);
+    if (backpressure.mustWait) backpressure.postpone("b", messageBytes, read);
     else read();
   }
   assert.equal(cold.blockedMs, 3);
@@ -119,7 +119,7 @@ async function followSlowly(messageBytes: number) {
 test("without cold keys, only a burst of replication waits for later slices", async () => {
   const time = new VirtualTime({ seed: 1 });
   const { clock, timers } = time.node("a");
-  const intake = new Intake({
+  const backpressure = new MemoryBackpressure({
     clock,
     timers,
     cold: undefined,
@@ -130,16 +130,16 @@ test("without cold keys, only a burst of replication waits for later slices", as
   });
   let appliedCount = 0;
   const apply = (): void => {
-    intake.charge(512 * 1024);
+    backpressure.charge(512 * 1024);
     appliedCount += 1;
   };
   for (let count = 0; count < 100; count++) {
-    if (intake.mustWait) intake.postpone("b", 16_000, apply);
+    if (backpressure.mustWait) backpressure.postpone("b", 16_000, apply);
     else apply();
   }
   assert.equal(appliedCount, 16);
   await time.sleep(100);
-  assert.deepEqual([appliedCount, intake.mustWait], [100, false]);
+  assert.deepEqual([appliedCount, backpressure.mustWait], [100, false]);
 });
 
 test("slow reads end a slice early, but do not make a follower count as behind", async () => {

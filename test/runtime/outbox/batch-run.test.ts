@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { plainMetadata } from "../../../src/model/call-metadata.ts";
 import { noBytes } from "../../../src/model/empty.ts";
 import { LatticeError } from "../../../src/model/error.ts";
-import { Addresses } from "../../../src/runtime/calls/addresses.ts";
+import { AddressCache } from "../../../src/runtime/calls/address-cache.ts";
 import * as messages from "../../../src/runtime/outbox/batch-messages.ts";
 import { BatchRun } from "../../../src/runtime/outbox/batch-run.ts";
 import type { TurnOutcome } from "../../../src/runtime/turns/ports.ts";
@@ -38,7 +38,7 @@ function start() {
   const run = new BatchRun(
     { platform: new VirtualTime({ seed: 1 }).node("a"), turns: { submit, placedCount: 0 } },
     {
-      address: new Addresses(16).of("ledger", "all"),
+      address: new AddressCache(16).of("ledger", "all"),
       calls: messages.decodeBatch(messages.encodeBatch(calls)),
       metadata: { ...plainMetadata, principal: "ann", acks: "durable" },
       settled: 0,

@@ -12,7 +12,7 @@ import {
 import type { Delivery } from "../../../src/runtime/outbox/delivery.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
 import { lingeringMax } from "../../../src/runtime/outbox/confirmations.ts";
-import { Courier } from "../../../src/runtime/outbox/courier.ts";
+import { DeliveryDispatcher } from "../../../src/runtime/outbox/delivery-dispatcher.ts";
 import type { EndedCalls } from "../../../src/runtime/outbox/end-operation.ts";
 import type { Sender } from "../../../src/runtime/outbox/sender.ts";
 import { SettledSends } from "../../../src/runtime/outbox/settled-sends.ts";
@@ -66,7 +66,7 @@ class Stage {
     const housekeeping = new Housekeeping(platform.timers, () => time.now);
     if (!lingers) housekeeping.close();
     t.mock.restoreAll();
-    t.mock.method(Courier.prototype, "deliver", this.#deliver);
+    t.mock.method(DeliveryDispatcher.prototype, "deliver", this.#deliver);
     t.mock.method(SettledSends.prototype, "note", (_: string, { caller, below }: EndedCalls) =>
       this.settledOnes.push(`${outboxSender(caller)!} ${below - 1}`),
     );

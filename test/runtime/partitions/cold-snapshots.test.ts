@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { ImageAssembly } from "../../../src/runtime/partitions/image-pieces.ts";
-import { Incoming } from "../../../src/runtime/partitions/incoming.ts";
-import { Outgoing, pauseMsMax } from "../../../src/runtime/partitions/outgoing.ts";
+import { ReplicationReceiver } from "../../../src/runtime/partitions/replication-receiver.ts";
+import {
+  ReplicationSender,
+  pauseMsMax,
+} from "../../../src/runtime/partitions/replication-sender.ts";
 import { receiptMsMax } from "../../../src/runtime/partitions/piece-window.ts";
 import type { OutgoingEntry } from "../../../src/runtime/partitions/send-queue.ts";
 import { Entity } from "../../../src/state/entity.ts";
@@ -25,7 +28,7 @@ class Sender {
   confirms = true;
   /** The number of batches that the link still takes. */
   #room = 0;
-  readonly outgoing = new Outgoing({
+  readonly outgoing = new ReplicationSender({
     timers: this.time.timers,
     roomFor: () => (this.#room > 0 ? "room" : "full"),
     send: (_to, { entries }) => {
@@ -195,7 +198,7 @@ test("a replica gets a summary with each readable key, and none with a malformed
   await sender.allow();
   const summaries: unknown[] = [];
   const unused = (): never => assert.fail();
-  new Incoming({
+  new ReplicationReceiver({
     replicas: [undefined],
     batches: { close: unused },
     perform: unused,

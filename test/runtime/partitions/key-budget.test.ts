@@ -113,7 +113,7 @@ test("a disk that hangs does not stop the cluster", async () => {
   const { cluster, parts, fill } = await start(["a", "b", "c"]);
   cluster.disks.get("c")!.callMsMax = 1e9;
   await fill();
-  assert.ok(parts("c").partitions.intake.isBehind);
+  assert.ok(parts("c").partitions.backpressure.isBehind);
 });
 
 test("a burst of calls to cold keys is spread over turns of the event loop, in order", async () => {

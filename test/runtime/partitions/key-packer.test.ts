@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { memoryShares } from "../../../src/model/memory-shares.ts";
-import { ampleShare } from "../../../src/runtime/partitions/memory-watch.ts";
+import { ampleShare } from "../../../src/runtime/partitions/memory-pressure-monitor.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const functions = {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import type { Replica } from "../../../src/replication/replica.ts";
-import { Incoming } from "../../../src/runtime/partitions/incoming.ts";
+import { ReplicationReceiver } from "../../../src/runtime/partitions/replication-receiver.ts";
 import {
   deferredMsMax,
   OpenBatches,
@@ -39,7 +39,7 @@ function stage(isWritable = true) {
       return [];
     },
   }));
-  const incoming = new Incoming({
+  const receiver = new ReplicationReceiver({
     replicas: replicas as unknown as Replica<Entity>[],
     batches,
     deliver: (_from, partition, { type }) => log.push(`${type} ${partition}`),
@@ -51,16 +51,16 @@ function stage(isWritable = true) {
     confirmedPieces: (by) => log.push(`${by} confirms pieces`),
     stamped: () => undefined,
   });
-  return { time, log, sent, batches, incoming };
+  return { time, log, sent, batches, receiver };
 }
 
 test("a receipt acknowledges the deltas that were followed, and leaves the others to their replicas", () => {
   const [primary, follower] = [stage(), stage()];
   const entries = [delta(0), delta(1), handover, delta(2), delta(3)];
-  follower.incoming.receive("a#1", primary.batches.open("b#1", entries), 0);
+  follower.receiver.receive("a#1", primary.batches.open("b#1", entries), 0);
   assert.deepEqual(follower.log, ["followed 0", "delta 1", "handover 0", "delta 2", "followed 3"]);
   assert.equal(follower.sent.length, 1);
-  primary.incoming.receive("b#1", follower.sent[0]!, 0);
+  primary.receiver.receive("b#1", follower.sent[0]!, 0);
   assert.deepEqual(primary.log, ["b#1 holds 10", "b#1 holds 13"]);
 });
 
@@ -68,48 +68,48 @@ test("a batch of pieces gets a receipt too", () => {
   const [primary, follower] = [stage(), stage()];
   const message = { type: "piece", image: 0, index: 0, entities: [], log: [] } as const;
   const entries = [{ partition: 0, message: { ...message, rest: undefined } }];
-  follower.incoming.receive("a#1", primary.batches.open("b#1", entries), 0);
-  primary.incoming.receive("b#1", follower.sent[0]!, 0);
+  follower.receiver.receive("a#1", primary.batches.open("b#1", entries), 0);
+  primary.receiver.receive("b#1", follower.sent[0]!, 0);
   assert.deepEqual(primary.log, ["b#1 confirms pieces"]);
 });
 
 test("a receipt says nothing of a batch that was lost, of another process, or of an earlier link", () => {
-  const { batches, incoming, log } = stage();
+  const { batches, receiver, log } = stage();
   const receiptFor = ({ batch = 0 }: ReplicationMessage) => ({
     entries: [],
     receipt: { batch, except: [] },
   });
   const lost = batches.open("b#1", [delta(0)]);
   const arrived = batches.open("b#1", [delta(3)]);
-  incoming.receive("c#1", receiptFor(arrived), 0);
-  incoming.receive("b#1", receiptFor(arrived), 0);
-  incoming.receive("b#1", receiptFor(lost), 0);
+  receiver.receive("c#1", receiptFor(arrived), 0);
+  receiver.receive("b#1", receiptFor(arrived), 0);
+  receiver.receive("b#1", receiptFor(lost), 0);
   const cut = batches.open("b#1", [delta(1)]);
   batches.drop("b#1");
   batches.open("b#1", [delta(2)]);
-  incoming.receive("b#1", receiptFor(cut), 0);
+  receiver.receive("b#1", receiptFor(cut), 0);
   assert.deepEqual(log, ["b#1 holds 13"]);
 });
 
 test("a primary of the last release asks for no receipt, and gets an answer for each delta", () => {
-  const { incoming, log, sent } = stage();
-  incoming.receive("a#1", { entries: [delta(0), delta(3)] }, 0);
+  const { receiver, log, sent } = stage();
+  receiver.receive("a#1", { entries: [delta(0), delta(3)] }, 0);
   assert.deepEqual(log, ["delta 0", "delta 3"]);
   assert.deepEqual(sent, []);
 });
 
 test("a receipt waits while all answers wait for disks, and no longer than its limit", async () => {
-  const { incoming, sent, time } = stage();
+  const { receiver, sent, time } = stage();
   const receipted = () => sent.splice(0).map(({ receipt }) => receipt!.batch);
   const receive = (batch: number, ...entries: ReplicationMessage["entries"]) =>
-    incoming.receive("a#1", { entries, batch }, 0);
+    receiver.receive("a#1", { entries, batch }, 0);
   receive(1, delta(0, true));
   receive(2, delta(3, true));
   assert.deepEqual(receipted(), []);
   receive(3, delta(0, true), delta(3));
   assert.deepEqual(receipted(), [1, 2, 3]);
   receive(4, delta(0, true));
-  incoming.receive("a#1", { entries: [handover] }, 0);
+  receiver.receive("a#1", { entries: [handover] }, 0);
   assert.deepEqual(receipted(), [4]);
   receive(5, delta(0, true));
   await time.sleep(deferredMsMax - 1);
@@ -119,8 +119,8 @@ test("a receipt waits while all answers wait for disks, and no longer than its l
 });
 
 test("a follower without a working disk defers no receipt", () => {
-  const { incoming, sent } = stage(false);
-  incoming.receive("a#1", { entries: [delta(0, true)], batch: 1 }, 0);
+  const { receiver, sent } = stage(false);
+  receiver.receive("a#1", { entries: [delta(0, true)], batch: 1 }, 0);
   assert.equal(sent.length, 1);
 });
 

@@ -125,7 +125,7 @@ for (const [name, stepOf] of Object.entries(meetings)) {
   });
 }
 
-test("a circle ends that leads through the lock of a handler which waits for ctx.transact", async (t) => {
+test("a cycle ends that leads through the lock of a handler which waits for ctx.transact", async (t) => {
   const { at, time, done } = await open(t, ["a"]);
   const startedAt = time.now;
   const calls = [at("{t}held").plain([400, ["plain", "young"]])];
@@ -166,7 +166,7 @@ test("random mixes of plain calls, transactions and reads on a few keys all succ
 });
 
 for (const way of ["byTimer", "bySend", "byTask"] as const) {
-  test(`work that is begun ${way} keeps its age, and so wins a circle that forms at every attempt`, async (t) => {
+  test(`work that is begun ${way} keeps its age, and so wins a cycle that forms at every attempt`, async (t) => {
     const { at, time, done } = await open(t, ["a"]);
     // The rivals take the shop before the work's handler makes its call, and then need its key.
     let isOver = false as boolean;

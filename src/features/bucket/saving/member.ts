@@ -14,7 +14,7 @@ import { keptRangeOf } from "../format/head.ts";
 import { LastAnswers } from "./last-answers.ts";
 import type { Uploaded } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "../open-buckets.ts";
-import { Outsiders } from "./outsiders.ts";
+import { NodesWithoutBucket } from "./nodes-without-bucket.ts";
 import { originalMs } from "../ownership/ownership.ts";
 import type { News, UploadOrder } from "../requests.ts";
 import { checkShared, Uploader } from "./uploader.ts";
@@ -44,7 +44,7 @@ export class Member {
   readonly #own: OwnBucket;
   readonly #hasDisk: boolean;
   readonly #coordinator: Coordinator;
-  readonly #outsiders: Outsiders;
+  readonly #nodesWithoutBucket: NodesWithoutBucket;
   readonly #answers: LastAnswers;
   /** Whether the next start loads the bucket, rather than data folders. */
   readonly #needsBucket: boolean;
@@ -84,7 +84,7 @@ export class Member {
     const mayBeClone = buckets.hasDisk && buckets.firstHead?.isClosed === false;
     this.#maySaveAt = mayBeClone ? runtime.platform.clock.now() + originalMs : -Infinity;
     this.#answers = new LastAnswers(runtime);
-    this.#outsiders = new Outsiders(runtime, this.#own.archive.url);
+    this.#nodesWithoutBucket = new NodesWithoutBucket(runtime, this.#own.archive.url);
     const { firstHead } = buckets;
     const kept = { generation: firstHead?.generation ?? 0, ...keptRangeOf(firstHead) };
     this.#news = { ...kept, currentAt: 0, bytes: 0, problem: "", end: "" };
@@ -121,7 +121,7 @@ export class Member {
    * logged, so that a single failure raises no alarm.
    */
   get #isBlocked(): boolean {
-    if (this.#news.isAside === true || this.isStranded || this.#outsiders.problem !== "")
+    if (this.#news.isAside === true || this.isStranded || this.#nodesWithoutBucket.problem !== "")
       return true;
     return this.#health !== "current" && this.#news.problem !== "";
   }
@@ -137,7 +137,7 @@ export class Member {
   }
 
   get #obstacle(): string {
-    return this.#outsiders.problem || this.#news.problem;
+    return this.#nodesWithoutBucket.problem || this.#news.problem;
   }
 
   get #silence(): string {
@@ -151,7 +151,7 @@ export class Member {
     if (this.hasEnded) return;
     this.#assumedAt ||= clusterNow();
     this.noticeStall();
-    this.#outsiders.look();
+    this.#nodesWithoutBucket.look();
     const isOverdue = this.status.lagMs > this.#own.everyMs + overdueMs;
     if (isOverdue || this.#silence !== "") void this.#coordinator.standIn();
     this.#logHealth();
@@ -172,7 +172,7 @@ export class Member {
     const { platform, hasCluster } = this.#runtime;
     this.#leavingAt = platform.clock.now();
     // The other nodes may not know of the bucket.
-    if (this.#outsiders.problem !== "") platform.logger.warn(this.#lag);
+    if (this.#nodesWithoutBucket.problem !== "") platform.logger.warn(this.#lag);
     if (hasCluster() && !this.isShutDown) void this.#answers.run(this.#needsBucket);
   }
 

@@ -1,6 +1,6 @@
 /**
  * Decides whether memory has room for rows that no search needs yet. They give way before keys do,
- * which begins at 60 % (`runtime/partitions/memory-watch.ts`).
+ * which begins at 60 % (`runtime/partitions/memory-pressure-monitor.ts`).
  */
 import type { Runtime } from "../../../runtime/feature.ts";
 

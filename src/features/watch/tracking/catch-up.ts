@@ -1,7 +1,7 @@
 /** Asks nodes for the reports that they owe this host, so that it knows of every answered commit. */
 import type { NodeId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
-import type { Doubt } from "./doubt.ts";
+import type { MissedChangeDetector } from "./missed-change-detector.ts";
 import { isWhole, type owedOperation, type Report } from "./requests.ts";
 
 /** How long a round waits for a node. */
@@ -14,7 +14,7 @@ interface CatchUpOptions {
   readonly operation: typeof owedOperation;
   /** The only node to ask. Without it, all are asked. */
   readonly only?: NodeId;
-  readonly doubt: Doubt;
+  readonly missedChanges: MissedChangeDetector;
   readonly receive: (report: Report) => void;
 }
 
@@ -41,7 +41,7 @@ export class CatchUp {
 
   async #collect(): Promise<CaughtUp> {
     const { requests, self } = this.#runtime;
-    const { operation, only, doubt, receive } = this.#options;
+    const { operation, only, missedChanges, receive } = this.#options;
     this.#hasRoundBegun = true;
     const nodes = only === undefined ? [self, ...requests.peers] : [only];
     const asked = nodes.map(async (node) => {
@@ -52,6 +52,6 @@ export class CatchUp {
     });
     const outcomes = await Promise.all(asked.map((one) => one.catch(() => "doubtful")));
     if (outcomes.includes("degraded")) return "degraded";
-    return outcomes.includes("doubtful") || doubt.exists ? "doubtful" : "whole";
+    return outcomes.includes("doubtful") || missedChanges.exists ? "doubtful" : "whole";
   }
 }

@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../model/ids.ts";
 import type { Timer } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
-import { mayBeAlive } from "./doubt.ts";
+import { mayBeAlive } from "./missed-change-detector.ts";
 import { Ledger } from "./ledger.ts";
 import { hostOf, tagAbove, tagBelow, unfollowed, type Mark, type ReadTag } from "./read-tags.ts";
 import { gatherMs, reportOperation, requestOptions, type Cause, type Report } from "./requests.ts";

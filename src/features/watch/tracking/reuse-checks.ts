@@ -5,7 +5,7 @@
 import type { NodeId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { CatchUp } from "./catch-up.ts";
-import type { Doubt } from "./doubt.ts";
+import type { MissedChangeDetector } from "./missed-change-detector.ts";
 import type { ReadTag } from "./read-tags.ts";
 import type { ReadTree, Run } from "./read-tree.ts";
 import { changedOperation, reusedOperation, reuseWaitMs, type Report } from "./requests.ts";
@@ -26,7 +26,7 @@ export interface Offers {
 }
 
 interface ReuseChecksOptions {
-  readonly doubt: Doubt;
+  readonly missedChanges: MissedChangeDetector;
   readonly rollCall: RollCall;
   readonly receive: (report: Report) => void;
 }
@@ -45,9 +45,9 @@ export class ReuseChecks {
   /** Answers for each result whether a node may reuse it. None is offered whose check would be slow. */
   offer(offers: Offers, caller: NodeId, results: readonly ReadTag[]): boolean[] {
     const { platform, requests, self } = this.#runtime;
-    const { doubt, rollCall } = this.#options;
+    const { missedChanges, rollCall } = this.#options;
     const { reads, run } = offers;
-    if (doubt.exists) return [];
+    if (missedChanges.exists) return [];
     const slow = [self, ...requests.peers].filter((node) => rollCall.lagMsOf(node) > promptMs);
     const holders = slow.length === 0 ? undefined : reads.holders();
     const wouldDelay = (node: NodeId, { endedAs }: Run): boolean =>
@@ -72,7 +72,7 @@ export class ReuseChecks {
    */
   async check({ reads, run, callers, newest }: Offers): Promise<number | undefined> {
     const { requests, scheduler, self } = this.#runtime;
-    const { doubt, rollCall } = this.#options;
+    const { missedChanges, rollCall } = this.#options;
     const unheard = [self, ...requests.peers].filter((node) => !rollCall.covers(node, newest));
     const nodes = [...new Set([...reads.holders(), ...unheard])];
     const reusedAt = (node: NodeId) =>
@@ -82,7 +82,7 @@ export class ReuseChecks {
       Promise.all(nodes.map((node) => this.#roundsOf(node).next())),
     ]);
     const answers = await within(scheduler, reuseWaitMs, asked);
-    if (answers === undefined || doubt.exists) return undefined;
+    if (answers === undefined || missedChanges.exists) return undefined;
     const [lists, rounds] = answers;
     if (lists.includes(null) || rounds.some((round) => round !== "whole")) return undefined;
     let endsAt = Infinity;
@@ -92,10 +92,10 @@ export class ReuseChecks {
   }
 
   #roundsOf(only: NodeId): CatchUp {
-    const { doubt, receive } = this.#options;
+    const { missedChanges, receive } = this.#options;
     const rounds =
       this.#rounds.get(only) ??
-      new CatchUp(this.#runtime, { operation: changedOperation, only, doubt, receive });
+      new CatchUp(this.#runtime, { operation: changedOperation, only, missedChanges, receive });
     this.#rounds.set(only, rounds);
     return rounds;
   }

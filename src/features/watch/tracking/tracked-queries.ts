@@ -10,7 +10,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { Selection } from "../subscriptions/selection.ts";
 import type { QueryOutcome } from "../subscriptions/watchers.ts";
 import { CatchUp, type CaughtUp } from "./catch-up.ts";
-import { Doubt } from "./doubt.ts";
+import { MissedChangeDetector } from "./missed-change-detector.ts";
 import { newSeries, seriesOf, type ReadTag } from "./read-tags.ts";
 import { ReadTree, type Run } from "./read-tree.ts";
 import {
@@ -62,7 +62,7 @@ interface Tracked {
 }
 
 export class TrackedQueries {
-  readonly doubt: Doubt;
+  readonly missedChanges: MissedChangeDetector;
   readonly #runtime: Runtime;
   readonly #options: TrackedQueriesOptions;
   readonly #queue: RunQueue<Tracked>;
@@ -80,12 +80,12 @@ export class TrackedQueries {
   constructor(runtime: Runtime, options: TrackedQueriesOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    this.doubt = new Doubt(runtime);
-    const { doubt } = this;
+    this.missedChanges = new MissedChangeDetector(runtime);
+    const { missedChanges } = this;
     const receive = (report: Report): void => void this.receive(report);
     this.#rollCall = new RollCall(runtime, receive);
-    this.#forSync = new CatchUp(runtime, { operation: owedOperation, doubt, receive });
-    this.#reuse = new ReuseChecks(runtime, { doubt, rollCall: this.#rollCall, receive });
+    this.#forSync = new CatchUp(runtime, { operation: owedOperation, missedChanges, receive });
+    this.#reuse = new ReuseChecks(runtime, { missedChanges, rollCall: this.#rollCall, receive });
     this.#queue = new RunQueue(runtime.scheduler, (tracked) => {
       runtime.defects.run(() => this.#begin(tracked));
     });
@@ -93,7 +93,7 @@ export class TrackedQueries {
 
   /** Whether a query is running, or about to. */
   get isBusy(): boolean {
-    return this.#queue.size > 0 || (this.#bySeries.size > 0 && this.doubt.isRaised);
+    return this.#queue.size > 0 || (this.#bySeries.size > 0 && this.missedChanges.isRaised);
   }
 
   /** Runs a selection's query when its turn has come. */
@@ -114,7 +114,7 @@ export class TrackedQueries {
 
   /** Applies a node's report, and returns those of its held tags that are no longer needed. */
   receive({ from, stale, held, doubtCount }: Report): ReadTag[] {
-    if (doubtCount > 0) this.doubt.raise(from);
+    if (doubtCount > 0) this.missedChanges.raise(from);
     for (const [tag, cause] of stale) this.#changed(tag, cause);
     return held.filter((tag) => this.#bySeries.get(seriesOf(tag))?.reads?.held(tag, from) !== true);
   }
@@ -154,7 +154,7 @@ export class TrackedQueries {
     if (isAfresh || tracked.reads?.isReusing !== true) this.#dropReads(tracked);
     if (tracked.reads !== undefined) return tracked.reads;
     // No run relies on what the nodes in doubt may have failed to report.
-    if (this.#bySeries.size === 0 && this.doubt.isRaised) this.doubt.take();
+    if (this.#bySeries.size === 0 && this.missedChanges.isRaised) this.missedChanges.take();
     const series = newSeries(
       `${this.#options.tag}.${(++this.#seriesCount).toString(36)}`,
       mayReuse,
@@ -219,7 +219,7 @@ export class TrackedQueries {
   readonly #look = (): void => {
     this.#isLookPlanned = this.#bySelection.size > 0;
     if (!this.#isLookPlanned) return;
-    const nodes = this.doubt.take();
+    const nodes = this.missedChanges.take();
     const mayHaveRead = ({ reads, endedAs }: Tracked): boolean => {
       const holders = reads!.holders();
       return nodes.some((node) => !this.#rollCall.covers(node, endedAs) || holders.has(node));

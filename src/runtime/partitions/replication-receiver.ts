@@ -1,0 +1,203 @@
+/**
+ * Handles the messages from replicas of other processes. Nearly all belong to steady-state
+ * replication (`replication/steady.ts`): either a batch of deltas, which is acknowledged with one
+ * receipt (`receipts.ts`), or the receipt for a batch that this process sent. Other messages go to
+ * their replicas one by one.
+ *
+ * Each entry of a batch concerns a different partition and entity, so CPU cache misses would
+ * dominate its cost. So each load is done for a group of entries before the next, and their waits
+ * overlap ("group prefetching": Chen, Ailamaki, Gibbons, Mowry, ICDE 2004).
+ */
+import type { Chunked } from "../../model/chunked.ts";
+import type { EntitySummary } from "../../model/entity-summary.ts";
+import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
+import type { HybridTime } from "../../model/time.ts";
+import { Arrivals } from "../../replication/keys/arrivals.ts";
+import type { Slot } from "../../replication/keys/slot.ts";
+import type { ReplicationEffect } from "../../replication/effect.ts";
+import type { Replica } from "../../replication/replica.ts";
+import type { Delta } from "../../replication/steady.ts";
+import { limits } from "../../replication/timing.ts";
+import { stampOf } from "../../state/encoding/delta-stamp.ts";
+import { Entity } from "../../state/entity.ts";
+import type {
+  Commit,
+  PartitionMessage,
+  Receipt,
+  ReplicationMessage,
+} from "../../wire/replication-messages.ts";
+import { deltaBytesOf } from "../../wire/transaction.ts";
+import { wakeCost } from "./memory-backpressure.ts";
+import { ImageAssembly } from "./image-pieces.ts";
+import { arePieces, type OpenBatches, type OwedReceipts } from "./receipts.ts";
+
+const groupSize = 16;
+
+type Entries = ReplicationMessage["entries"];
+
+export interface ReplicationReceiverOptions {
+  readonly replicas: readonly (Replica<Entity> | undefined)[];
+  /** @default limits.sliceKeys */
+  readonly sliceKeys?: number | undefined;
+  readonly batches: Pick<OpenBatches, "close">;
+  readonly receipts: Pick<OwedReceipts, "send" | "defer" | "release">;
+  /** This node's disk. Without one that works, no `synced` would take a deferred receipt along. */
+  readonly disk?: { readonly isWritable: boolean } | undefined;
+  /**
+   * Delivers a message to the partition's replica, which may not exist yet, and performs the
+   * resulting effects.
+   */
+  deliver(from: ProcessId, partition: PartitionId, message: PartitionMessage, now: number): void;
+  perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void;
+  /** Counts the work of applying a commit (`memory-backpressure.ts`). */
+  charge?(bytes: number): void;
+  /** Called when this node, as a follower, has accepted a delta for the partition. */
+  followed(partition: PartitionId): void;
+  /** Called when a piece of a long message has arrived, and more are to come. */
+  receivedPiece?(partition: PartitionId): void;
+  /** Called when a process has confirmed a batch of pieces. */
+  confirmedPieces?(by: ProcessId): void;
+  failed(partition: PartitionId, error: unknown): void;
+  /** Called with the newest timestamp among the commits of a received message. */
+  stamped(from: ProcessId, time: HybridTime): void;
+}
+
+export class ReplicationReceiver {
+  readonly #options: ReplicationReceiverOptions;
+  readonly #images: ImageAssembly;
+  readonly #slots: (Slot<Entity> | undefined)[] = new Array<undefined>(groupSize).fill(undefined);
+  /**
+   * A meaningless sum of the prefetched values, which keeps the compiler from removing the reads.
+   */
+  sum = 0;
+
+  constructor(options: ReplicationReceiverOptions) {
+    this.#options = options;
+    const { sliceKeys = limits.sliceKeys } = options;
+    this.#images = new ImageAssembly(summarize, { sliceKeys, create: () => new Arrivals(Entity) });
+  }
+
+  receive(from: ProcessId, { entries, batch, receipt }: ReplicationMessage, now: number): void {
+    if (receipt !== undefined) this.#takeReceipt(from, receipt, now);
+    const except: number[] = [];
+    let latest: HybridTime = 0;
+    for (let index = 0; index < entries.length; index++) {
+      if (index % groupSize === 0) this.#prefetchEntities(entries, index);
+      const entry = entries[index]!;
+      const { partition, message } = entry;
+      if (message.type === "delta") {
+        latest = Math.max(latest, timeOf(message));
+        this.#charge(partition, message.commit);
+        if (batch !== undefined && this.#follow(from, partition, message)) continue;
+        except.push(index);
+      }
+      if (partition < this.#options.replicas.length) this.#take(from, entry, now);
+    }
+    if (batch !== undefined) this.#acknowledge(from, entries, { batch, except });
+    else if (entries.length > 0) this.#options.receipts.release(from);
+    if (latest > 0) this.#options.stamped(from, latest);
+  }
+
+  /** Discards the partly received partition snapshots from a process whose link has broken. */
+  drop(process: ProcessId): void {
+    this.#images.drop(process);
+  }
+
+  #acknowledge(from: ProcessId, entries: Entries, receipt: Receipt): void {
+    const { receipts, disk } = this.#options;
+    if (disk?.isWritable === true && entries.every(defersAck)) receipts.defer(from, receipt);
+    else receipts.send(from, receipt);
+  }
+
+  #take(from: ProcessId, entry: Entries[number], now: number): void {
+    const whole = this.#images.take(from, entry);
+    if (whole === undefined) this.#options.receivedPiece?.(entry.partition);
+    else this.#options.deliver(from, entry.partition, whole, now);
+  }
+
+  #charge(partition: PartitionId, commit: Commit | undefined): void {
+    const replica = this.#options.replicas[partition];
+    if (replica === undefined || commit === undefined) return;
+    if (commit.parts === undefined) {
+      this.#options.charge?.(deltaBytesOf(commit) + wakeCost(replica, commit.entity));
+    } else for (const part of commit.parts) this.#charge(partition, part);
+  }
+
+  #follow(from: ProcessId, partition: PartitionId, delta: Delta): boolean {
+    try {
+      if (this.#options.replicas[partition]?.follow(from, delta) !== true) return false;
+    } catch {
+      // Nothing has changed yet. The delta fails again on the ordinary path, which reports the
+      // error.
+      return false;
+    }
+    this.#options.followed(partition);
+    return true;
+  }
+
+  #takeReceipt(from: ProcessId, { batch, except }: Receipt, now: number): void {
+    const { replicas, batches } = this.#options;
+    const entries = batches.close(from, batch);
+    if (arePieces(entries)) return this.#options.confirmedPieces?.(from);
+    let skipped = 0;
+    for (let index = 0; index < entries.length; index++) {
+      if (index % groupSize === 0) this.#prefetchPartitions(entries, index);
+      const { partition, message } = entries[index]!;
+      if (skipped < except.length && except[skipped] === index) skipped += 1;
+      else if (message.type === "delta") {
+        try {
+          this.#options.perform(partition, replicas[partition]!.acknowledged(from, message, now));
+        } catch (error) {
+          this.#options.failed(partition, error);
+        }
+      }
+    }
+  }
+
+  #prefetchPartitions(entries: Entries, start: number): void {
+    const { replicas } = this.#options;
+    const end = Math.min(entries.length, start + groupSize);
+    let sum = 0;
+    for (let at = start; at < end; at++) sum += replicas[entries[at]!.partition]?.prefetch() ?? 0;
+    this.sum = sum;
+  }
+
+  #prefetchEntities(entries: Entries, start: number): void {
+    const count = Math.min(entries.length - start, groupSize);
+    if (count === 1) return;
+    this.#prefetchPartitions(entries, start);
+    const slots = this.#slots;
+    for (let at = 0; at < count; at++) slots[at] = this.#slotOf(entries[start + at]!);
+    let sum = 0;
+    for (let at = 0; at < count; at++) sum += slots[at]?.committed?.incarnation ?? 0;
+    for (let at = 0; at < count; at++) sum += slots[at]?.committed?.prefetch() ?? 0;
+    slots.fill(undefined);
+    this.sum = sum;
+  }
+
+  #slotOf({ partition, message }: Entries[number]): Slot<Entity> | undefined {
+    const name = message.type === "delta" ? message.commit?.entity : undefined;
+    return name === undefined ? undefined : this.#options.replicas[partition]?.peek(name);
+  }
+}
+
+function defersAck({ message }: Entries[number]): boolean {
+  return message.type === "delta" && message.defersAck;
+}
+
+function timeOf({ commit }: Delta): HybridTime {
+  if (commit?.parts !== undefined)
+    return Math.max(...commit.parts.map(({ delta }) => stampOf(delta)));
+  // A whole entity carries old timestamps, which say nothing about the sender's clock.
+  return commit === undefined || commit.kind === "whole" ? 0 : stampOf(commit.delta);
+}
+
+function summarize(name: EntityName, image: Chunked): EntitySummary | undefined {
+  try {
+    const entity = Entity.decode(name, image);
+    return entity.mayBePacked ? entity.summary() : undefined;
+  } catch {
+    // Without a summary, the replica decodes the entity again, and reports the error.
+    return undefined;
+  }
+}
