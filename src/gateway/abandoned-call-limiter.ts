@@ -71,7 +71,8 @@ class OpenCalls {
     if (this.#limit !== undefined && now > this.#limit.endsAt) this.#limit = undefined;
     if (this.#limit !== undefined && this.#openCount >= this.#limit.count) {
       this.#limit.endsAt = now + limitMs;
-      const why = "so many calls are waiting that their callers hang up; nothing took effect";
+      const why =
+        "so many calls are waiting that callers disconnect before they are answered; nothing took effect";
       // An earlier request with the same idempotency key may have run.
       const indeterminate = "idempotency-key" in http.headers;
       throw new LatticeError("overloaded", why, { indeterminate });

@@ -64,7 +64,10 @@ export class ConsoleRoute {
       case "visitor":
         return answerOf("application/json", JSON.stringify(await visitorOf(access, http)));
       default:
-        throw new LatticeError("not_found", "pages of the console are written /console#ring");
+        throw new LatticeError(
+          "not_found",
+          "there is no such file; the console's pages have addresses such as /console#ring",
+        );
     }
   }
 

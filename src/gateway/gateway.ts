@@ -64,7 +64,7 @@ export class Gateway {
       if (isSearch(request)) return answerSearch(node, request);
       if (length !== 2 && length !== 3) {
         const form = "/fn/{function}/{key}/{handler}, with / in a key written as %2F";
-        throw new LatticeError("not_found", `the path has not the form ${form}`);
+        throw new LatticeError("not_found", `the path must have the form ${form}`);
       }
       if (isOfRows(request)) return answerRows(node, request);
       if (isOfEvents(node, request.path)) return events.answer(node, request);

@@ -80,7 +80,7 @@ export async function answerSearch(
   if (!Object.hasOwn(answers, type) || rest.length > 0) {
     throw new LatticeError(
       "not_found",
-      "after a function there can be :holderOf, :page, :queryMany, :find or :total",
+      "the function's name must be followed by :holderOf, :page, :queryMany, :find or :total",
     );
   }
   checkMethod(request, "GET", ...(type === "keys" ? [] : ["POST"]));

@@ -105,7 +105,7 @@ export class WatchRoute {
         return await stateAnswer(node, request, state as Reply<unknown>);
     } catch (error) {
       if (!late.signal.aborted) throw error;
-      throw new LatticeError("deadline_exceeded", "no node could show the state in time");
+      throw new LatticeError("deadline_exceeded", "no node returned the key's state in time");
     } finally {
       timer.cancel();
     }

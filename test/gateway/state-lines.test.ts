@@ -64,7 +64,10 @@ test("numbers read the same in any notation, or are refused", () => {
     assert.equal(numberIn(text), value);
   }
   for (const text of ["12345678901234567", "-9007199254740993", "1,5", "NaN", "0x10", "+1", ".5"])
-    assert.throws(() => numberIn(text), /^LatticeError: (it is no JSON|-?\d+ has more digits)/);
+    assert.throws(
+      () => numberIn(text),
+      /^LatticeError: (it is not valid JSON|-?\d+ has more digits)/,
+    );
 });
 
 test("a number that would become another is refused in any notation, and in a line of any length", () => {
@@ -78,7 +81,7 @@ test("a number that would become another is refused in any notation, and in a li
 test("what is wrong in a line is said", () => {
   const known = '"function":"f","key":"k","state":{}';
   for (const [line, says] of [
-    ["{", /it is no JSON: .*JSON/],
+    ["{", /it is not valid JSON: .*JSON/],
     ["[]", /it is a list: write each key on a line/],
     ["7", /it must be an object, got 7/],
     ['{"function":"f","key":"k"}', /state must be an object, got undefined/],

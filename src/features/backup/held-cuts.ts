@@ -226,7 +226,7 @@ export class HeldCuts {
   #paused(id: string): HeldCut {
     const cut = this.#cuts.get(id);
     if (cut?.resume !== undefined) return cut;
-    const message = `the nodes did not answer each other in time, and ${this.#runtime.self} went on`;
+    const message = `the nodes did not answer each other in time, so ${this.#runtime.self} resumed its calls before the backup's snapshot was taken`;
     throw new LatticeError("unavailable", message);
   }
 

@@ -182,7 +182,7 @@ async function committed(reading: Reading, partition: PartitionId): Promise<void
 function leader({ partitions }: Reading, partition: PartitionId) {
   const replica = partitions.replica(partition);
   if (replica?.serving === "primary") return replica;
-  const message = `partition ${partition} is not led here: ask the node that leads it`;
+  const message = `this node is not the primary of partition ${partition}: ask its primary`;
   throw new LatticeError("not_owner", message);
 }
 

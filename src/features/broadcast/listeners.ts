@@ -130,7 +130,10 @@ export class Listeners {
       throw denial(client.principal, "watch", functionName, key);
     }
     if (registry.find(functionName).isStateless) {
-      throw new LatticeError("invalid_argument", `${functionName} has no state, and no broadcasts`);
+      throw new LatticeError(
+        "invalid_argument",
+        `${functionName} has no state, so it cannot broadcast`,
+      );
     }
     const address = addresses.of(functionName, key);
     const isServed = partitions.isServing(address.partition);
@@ -162,7 +165,7 @@ export class Listeners {
   }
 
   async #relay(audience: Audience, source: AsyncIterator<unknown>): Promise<void> {
-    let reason = new LatticeError("unavailable", "this node cannot relay them now");
+    let reason = new LatticeError("unavailable", "this node cannot relay the key's broadcasts now");
     try {
       for await (const value of { [Symbol.asyncIterator]: () => source }) {
         this.#sendAll(audience, encodeValue(value as Value));

@@ -211,7 +211,7 @@ export class DocumentServer {
 
   #hold(bytes: number): void {
     if (this.#heldBytes > editorLimits.heldBytesMax) {
-      const message = `${this.#runtime.self} holds too much for its editors: try again later`;
+      const message = `${this.#runtime.self} has reached its memory limit for document editors: try again later`;
       throw new LatticeError("overloaded", message, { retryAfterMs: roundMs });
     }
     this.#heldBytes += overheadBytes + bytes;
@@ -222,7 +222,7 @@ export class DocumentServer {
     const registered = registry.find(address.functionName);
     documentsOf(registered);
     if (!partitions.isServing(address.partition))
-      throw new LatticeError("unavailable", "another node leads it");
+      throw new LatticeError("unavailable", "another node is the primary of this document's key");
     let room = this.#rooms.get(address.name);
     if (room === undefined) {
       room = new DocumentRoom(address, registered, platform, () => this.#show(address));
@@ -344,7 +344,10 @@ function withParts(request: EditRequest, editor: Editor | undefined): EditReques
   if (request.partCount === 0) return request;
   // The code is not `unavailable`, because retrying this call alone would not help.
   if (editor?.parts.length !== request.partCount)
-    throw new LatticeError("cancelled", "send the parts again");
+    throw new LatticeError(
+      "cancelled",
+      "some parts of this edit are missing: send the parts again",
+    );
   const update = new Uint8Array(Buffer.concat(editor.parts));
   editor.parts = [];
   return { ...request, updates: [update] };

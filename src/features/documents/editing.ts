@@ -149,9 +149,13 @@ function edit(context: TurnContext, request: EditRequest): readonly string[] {
  */
 export function undecided(error: LatticeError): LatticeError {
   if (error.code !== "failed_precondition" && error.code !== "too_large") return error;
-  return new LatticeError("unavailable", "this has to wait for a majority of the owners", {
-    retryAfterMs: 500,
-  });
+  return new LatticeError(
+    "unavailable",
+    "this request needs a majority of the key's owners: try again later",
+    {
+      retryAfterMs: 500,
+    },
+  );
 }
 
 function judge(context: TurnContext, step: Step): string | undefined {
@@ -211,5 +215,8 @@ function callerOf(principal: string): Caller {
 function atOnce(result: unknown): unknown {
   if (!isThenable(result)) return result;
   result.then(undefined, () => undefined);
-  throw new LatticeError("invalid_argument", "it has to decide at once, and cannot be async");
+  throw new LatticeError(
+    "invalid_argument",
+    "it must return its result synchronously, and cannot be async",
+  );
 }

@@ -125,7 +125,10 @@ function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
   const [source, member, from, id, moves] = inputOf(turn, services) as Enrol;
   const { feed } = draft;
   if (moves && isOwed(draft, turn, member))
-    throw new LatticeError("overloaded", `${turn.name}: a follower that moves away is behind`);
+    throw new LatticeError(
+      "overloaded",
+      `${turn.name}: a follower cannot be moved until it has received its earlier events`,
+    );
   // The relay is marked as deleted, so that it is removed once its feed is no longer needed.
   draft.delete();
   if (from === 0) removeMember(draft, turn, member);
@@ -168,7 +171,10 @@ function relay(draft: Draft, turn: Turn, services: TurnServices): void {
   const { feed } = draft;
   const { input, metadata } = turn.request;
   if (feed.bytes > relayBytesMax) {
-    throw new LatticeError("overloaded", `${turn.name}: its followers are behind`);
+    throw new LatticeError(
+      "overloaded",
+      `${turn.name}: too many events are waiting to be delivered to its followers`,
+    );
   }
   if (feed.asideBytes > 0 && feed.isEmpty(tables.source) && !feed.isEmpty(tables.members)) {
     feed.set(tables.source, "", (inputOf(turn, services) as Relayed)[0]);

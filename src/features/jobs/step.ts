@@ -115,7 +115,10 @@ function checkRemembered({ clusterNow, partitions, platform, self }: Runtime, st
   }
   // The other half of this memory is left to the application, whose calls are refused without it.
   if (partitions.retryBytes > (platform.heapBytesMax * sharesWithinKeys.retries) / 2)
-    throw new LatticeError("overloaded", `${self} has no memory to remember more calls`);
+    throw new LatticeError(
+      "overloaded",
+      `${self} has too little memory left to deduplicate more of the job's calls`,
+    );
 }
 
 /** Acts on a key if the job concerns it, and counts the outcome. */

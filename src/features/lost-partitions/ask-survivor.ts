@@ -18,7 +18,7 @@ export async function askSurvivor<Input, Answer>(
   try {
     return await requests.askPrimary(partition, request, input, { timeoutMs });
   } catch (cause) {
-    const why = `the other partitions must have their primaries first: ${(cause as Error).message}`;
+    const why = `the recovery must wait until the surviving partitions have primaries: ${(cause as Error).message}`;
     throw new LatticeError("unavailable", why, { cause });
   }
 }

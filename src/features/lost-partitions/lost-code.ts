@@ -47,7 +47,8 @@ async function copyBundle(
 ): Promise<void> {
   for (let index = 0; index < pieceCountOf(bundle); index++) {
     const piece = await ask(runtime, node, "piece", [bundle.id, index]);
-    if (piece === null) throw new LatticeError("unavailable", `${node} has changed its code`);
+    if (piece === null)
+      throw new LatticeError("unavailable", `${node} switched to other code during the recovery`);
     staged.change(pieceName(bundle, index), codeShape, ({ live }) => live.piece.set(piece));
   }
 }

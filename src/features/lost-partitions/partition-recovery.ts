@@ -119,7 +119,10 @@ export class PartitionRecovery {
     Object.assign(outcome, { lostCount: lost.length, awaited });
     if (awaited.length > 0) return;
     if (answers.filter(({ isFounding }) => isFounding).length > 1)
-      throw new LatticeError("unavailable", "another node is at work on them");
+      throw new LatticeError(
+        "unavailable",
+        "another node is already recovering the lost partitions",
+      );
     const sources = await this.#sourcesFor(found);
     outcome.needsConsent = sources === undefined && !this.#mayStartEmpty;
     if (outcome.needsConsent) return;

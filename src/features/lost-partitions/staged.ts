@@ -120,7 +120,10 @@ export class Staged implements Filling {
     const { partitions } = this.#runtime;
     this.#checkRunning();
     if (this.replicas.some((_, partition) => partitions.replica(partition)?.owners !== undefined))
-      throw new LatticeError("unavailable", "an owner has returned meanwhile");
+      throw new LatticeError(
+        "unavailable",
+        "an owner of a lost partition came back during the recovery",
+      );
     this.replicas.forEach((replica, partition) => partitions.refound(partition, replica, others));
   }
 }

@@ -146,5 +146,5 @@ export async function confirmLoss(runtime: Runtime, question: Question): Promise
     answers.filter(({ isFounding }) => isFounding).length === 1;
   if (isLost(first) && isLost(second) && standingsOf(first) === standingsOf(second))
     return second.answers.map(({ process }) => process);
-  throw new LatticeError("unavailable", "nodes have come or gone meanwhile");
+  throw new LatticeError("unavailable", "nodes joined or left during the recovery");
 }

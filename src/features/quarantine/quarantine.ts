@@ -120,7 +120,8 @@ export class Quarantine {
    */
   heard(json: unknown): void {
     const news = parseNews(json);
-    if (news === undefined) throw new LatticeError("invalid_argument", "this is no quarantine");
+    if (news === undefined)
+      throw new LatticeError("invalid_argument", "the quarantine report is malformed");
     // A blocked node repeats its warning every second.
     for (const { id, node } of this.#active) {
       const member = this.#runtime.cluster.members.get(node);

@@ -135,7 +135,9 @@ export class Scanner {
     const next = (): IteratorResult<void, T> =>
       isWanted()
         ? steps.next()
-        : steps.throw(new LatticeError("cancelled", "nobody waits for this search"));
+        : steps.throw(
+            new LatticeError("cancelled", "the caller is no longer waiting for this search"),
+          );
     if (tag !== "") return stepsOfWatches(this.#runtime, next);
     for (;;) {
       if (pacer.mustWait()) await pacer.wait(functionName);

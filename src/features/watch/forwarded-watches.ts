@@ -209,7 +209,7 @@ class ForwardedWatch implements Follower<Shown> {
     const error =
       thrown instanceof LatticeError
         ? thrown
-        : new LatticeError("unavailable", "this node cannot follow it now");
+        : new LatticeError("unavailable", "this node cannot forward the watch now");
     this.#link.send({ type: "watch-end", id: this.#id, ...watchFailureOf(error), primary: "" });
   }
 }

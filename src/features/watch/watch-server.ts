@@ -279,11 +279,17 @@ export class WatchServer {
     if (length <= smallInputBytes) return;
     const { clientPayloadBytesMax: one, watchInputsBytesMax: all } = limits;
     if (length > one)
-      throw new LatticeError("too_large", `the input of a watched query has at most ${one} bytes`);
+      throw new LatticeError(
+        "too_large",
+        `the input of a watched query may have at most ${one} bytes`,
+      );
     if (length + this.#watchers.inputBytesOf(link) + this.#forwarded.inputBytesOf(link) <= all)
       return;
-    const why = `the inputs of a client's watches have at most ${all} bytes together`;
-    throw new LatticeError("too_large", `${why}: end some, or store what they share in a key`);
+    const why = `the inputs of a client's watches may have at most ${all} bytes together`;
+    throw new LatticeError(
+      "too_large",
+      `${why}: end some watches, or store the data that their inputs share in a key`,
+    );
   }
 
   #minIntervalMs(functionName: string, message: WatchMessage): number {

@@ -66,7 +66,11 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
     node.parts.upgrade.inherit(upgradedAt === null ? undefined : Number(upgradedAt));
   return writeLines(node, request, async (line) => {
     const entry = unmarked(await readEntry(line, foundation.platform), format);
-    if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");
+    if (!("image" in entry))
+      throw new LatticeError(
+        "invalid_argument",
+        'the line has no "image" field, so it is not a key of a backup',
+      );
     demandForKey(node, request, entry.function);
     // From this step on, keys call each other, so the nodes must run the restored code.
     if (step === "begin") await node.deploys?.spread(0);

@@ -58,7 +58,8 @@ export async function rewind(node: LatticeNode, request: AdmittedRequest): Promi
   // A fork shows the state to whoever may read the new key, so it takes all grants of an export.
   demand(request, "observe");
   if (!as.startsWith(`${functionName}/`)) {
-    const message = "as must name a key of the same function, such as cart/copy for cart/alice";
+    const message =
+      "the parameter 'as' must name a key of the same function, such as cart/copy for cart/alice";
     throw new LatticeError("invalid_argument", message);
   }
   return node.bucket.rewind(wanted, as.slice(functionName.length + 1));

@@ -62,5 +62,8 @@ function checkedKinds(given: URLSearchParams, others: readonly string[]): readon
 function cursorOf(text: string): Partial<Record<(typeof stores)[number], string>> {
   if (text === "" || stores.some((store) => text.startsWith(`${store}=`)))
     return Object.fromEntries(new URLSearchParams(text));
-  throw new LatticeError("invalid_argument", "after must be the next of an earlier page");
+  throw new LatticeError(
+    "invalid_argument",
+    "'after' must be the value of 'next' from an earlier page",
+  );
 }

@@ -8,6 +8,6 @@ export function limitOf(text: string | undefined, most: number): number {
   if (Number.isInteger(limit) && limit >= 1 && limit <= most) return limit;
   throw new LatticeError(
     "invalid_argument",
-    `limit must be an integer from 1 to ${most}; for more, pass next as after`,
+    `limit must be an integer from 1 to ${most}; to get the next page, pass this page's 'next' as 'after'`,
   );
 }

@@ -124,7 +124,10 @@ function placeOf(text: string): SendPlace {
   const [, hybridTime, writer, number, sender] =
     /^(\d{1,16})-(\d{1,16})-(\d{1,16})-(.+)$/s.exec(text) ?? [];
   if (sender === undefined) {
-    throw new LatticeError("invalid_argument", "after must be the next of an earlier page");
+    throw new LatticeError(
+      "invalid_argument",
+      "'after' must be the value of 'next' from an earlier page",
+    );
   }
   return { hybridTime: Number(hybridTime), writer: Number(writer), number: Number(number), sender };
 }

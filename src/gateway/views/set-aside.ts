@@ -60,7 +60,8 @@ export async function setAsideOf(node: LatticeNode, target: string, patienceMs: 
   const read = async (sink: string): Promise<void> => {
     try {
       for await (const keys of target.includes("/") ? [[target]] : keyPages(node, sink)) {
-        if (clock.now() > until) throw new LatticeError("deadline_exceeded", "too many keys");
+        if (clock.now() > until)
+          throw new LatticeError("deadline_exceeded", "the sink has too many keys to read in time");
         await Promise.all(keys.map(ask));
       }
     } catch (error) {

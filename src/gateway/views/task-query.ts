@@ -44,7 +44,10 @@ export function cursorOf({ startedAt, token }: TaskPlace): string {
 function placeOf(cursor: string): TaskPlace {
   const [, startedAt, token] = /^(\d{1,16})-(.+)$/.exec(cursor) ?? [];
   if (token !== undefined) return { startedAt: Number(startedAt), token };
-  throw new LatticeError("invalid_argument", "after must be the next of an earlier page");
+  throw new LatticeError(
+    "invalid_argument",
+    "'after' must be the value of 'next' from an earlier page",
+  );
 }
 
 function ageOf(text: string): number {

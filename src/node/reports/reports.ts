@@ -68,7 +68,8 @@ export function answerReports(parts: NodeParts, life: Life): void {
   const respond = async ({ input }: NodeRequest<Question>): Promise<string> => {
     const [topic, ...words] = input;
     // A newer node may ask for a topic that this one lacks.
-    if (!Object.hasOwn(reporters, topic)) throw new LatticeError("not_found", "no such report");
+    if (!Object.hasOwn(reporters, topic))
+      throw new LatticeError("not_found", "this node does not know the requested report");
     // Reports travel as JSON, because a state inside one could exceed the depth limit of encoded
     // values.
     return JSON.stringify(await reporters[topic]!(words));

@@ -116,7 +116,7 @@ export class Access {
       this.#platform.logger.error("the function `auth` failed", { error });
       throw new LatticeError(
         "unauthenticated",
-        "who you are could not be found out: the node's `auth` function failed, and its log says why",
+        "authentication failed: the node's `auth` function failed, and its log says why",
       );
     }
   }
@@ -161,7 +161,7 @@ export class Access {
       void Promise.resolve().then(() => {
         if (isOver) return;
         timer = this.#platform.timers.after(patienceMs, () => {
-          const message = `who you are was not found out in ${patienceMs} ms: try again`;
+          const message = `authentication did not finish in ${patienceMs} ms: try again`;
           reject(new LatticeError("unavailable", message, { retryAfterMs: patienceMs }));
         });
       });
@@ -203,11 +203,11 @@ function withWellFormedId(principal: Principal): Principal {
 }
 
 function refusal({ token }: Credentials): LatticeError {
-  const advice = "pass what identifies you: connect({ auth }), or the header Authorization";
+  const advice = "pass credentials with connect({ auth }) or in the header Authorization";
   return new LatticeError(
     "unauthenticated",
     token === undefined
-      ? `this cluster has to know who you are: ${advice}; without a token, you are signed out`
+      ? `this cluster requires authentication: ${advice}; without a token, you are signed out`
       : "unknown credentials",
   );
 }

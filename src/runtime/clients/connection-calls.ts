@@ -251,7 +251,7 @@ export class ConnectionCalls implements Origin {
  * to the two calls could not be told apart.
  */
 function idInUse(id: number): LatticeError {
-  const message = `call ${id} of this connection is not answered yet: ids must differ`;
+  const message = `call ${id} of this connection is not answered yet, so its id cannot be used for another call`;
   return new LatticeError("invalid_argument", message);
 }
 

@@ -421,7 +421,7 @@ export function reentry(name: string, chain: readonly string[]): LatticeError {
 export function tooDeep(label: string): LatticeError {
   return new LatticeError(
     "invalid_argument",
-    `${label}: calls may ask calls ${limits.callDepthMax} deep; end the recursion, or let a handler go on with ctx.send`,
+    `${label}: calls may be nested at most ${limits.callDepthMax} deep; end the recursion, or let a handler go on with ctx.send`,
   );
 }
 

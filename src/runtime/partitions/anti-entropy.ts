@@ -55,7 +55,7 @@ export class AntiEntropy {
 
   constructor(options: AntiEntropyOptions) {
     if (options.partitionCount < 1) {
-      throw new LatticeError("invalid_argument", "there is at least one partition");
+      throw new LatticeError("invalid_argument", "there must be at least one partition");
     }
     this.#options = options;
     this.#sliceCount = Math.max(slicesMin, Math.min(slicesMax, options.partitionCount));

@@ -250,7 +250,7 @@ function tooManyUnconfirmed({ name }: EntityAddress): LatticeError {
 function forksAreFull({ name }: EntityAddress): LatticeError {
   return new LatticeError(
     "overloaded",
-    `${name}: this node holds as many changes without a majority as its memory allows. Bring back the other owners, or run "latticework forget" for those that are gone for good`,
+    `${name}: this node has no memory left for changes that are made without a majority. Bring back the other owners, or run "latticework forget" for those that are gone for good`,
     { retryAfterMs: timing.standstillMs },
   );
 }

@@ -228,7 +228,7 @@ export class KeyBudget {
     const hasGrown = bytes - this.#exhaustedBytes > this.#budget().packedBytes;
     if (!hasGrown || watch().share < lastShare) return;
     const why =
-      "the node stops: its memory is full of changed keys that its disk does not take; " +
+      "the node stops: its memory is full of changed keys that cannot be written to its disk; " +
       "free up space on the disk or repair it, and start the node again";
     giveUp(new LatticeError("unavailable", why));
   }

@@ -126,7 +126,13 @@ class IncomingRequest implements HttpRequest {
       };
       request.on("data", keep).on("end", finish);
       const closed = (): void => {
-        if (!request.readableEnded) reject(new LatticeError("cancelled", "the request broke off"));
+        if (!request.readableEnded)
+          reject(
+            new LatticeError(
+              "cancelled",
+              "the connection closed before the request's body was complete",
+            ),
+          );
       };
       // The peer may have left while `auth` ran.
       if (request.destroyed) closed();

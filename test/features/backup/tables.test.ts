@@ -149,7 +149,7 @@ for (const [size, messages] of Object.entries({ small: rowsOf(3), large: many })
       [withRow([null, "x"]), new RegExp(`messages\\[${messages.length}\\]: a row key`)],
       [withRow([1]), /a row is \[key, value\]/],
       [withRow(["id", "x"]).replace('"id"', "912345678901234567"), /more digits/],
-      [line.slice(0, -100), /no JSON/],
+      [line.slice(0, -100), /not valid JSON/],
     ] as const)
       await assert.rejects(write(faulty, always), { code: "invalid_argument", message });
     assert.deepEqual(await rows(), messages);

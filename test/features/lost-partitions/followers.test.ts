@@ -86,7 +86,10 @@ test("followers, begun empty: an attempt that fails at its end is repeated in fu
   const { partitions } = site.node("a").parts;
   const refound = t.mock.method(partitions, "refound");
   refound.mock.mockImplementationOnce(() => {
-    throw new LatticeError("unavailable", "an owner has returned meanwhile");
+    throw new LatticeError(
+      "unavailable",
+      "an owner of a lost partition came back during the recovery",
+    );
   });
   await site.recover(true);
   assert.equal(refound.mock.callCount(), site.lost.size + 1);

@@ -179,7 +179,10 @@ test("a follower with a full disk stops and says why, before changes overrun its
   const visits = await time.settled(Promise.all(keys.map((key) => note(key).visit())));
   assert.deepEqual(new Set(visits), new Set([1]));
   await time.settled(Promise.all(keys.map((key) => note(key).write(textOf("new")))));
-  assert.match(String(node.failure), /memory is full of changed keys that its disk does not take/);
+  assert.match(
+    String(node.failure),
+    /memory is full of changed keys that cannot be written to its disk/,
+  );
 });
 
 test("the commits on cold keys stay within their share of the budget", async () => {

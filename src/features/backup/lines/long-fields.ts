@@ -111,5 +111,5 @@ export class LongFields {
 }
 
 function malformed(why: string): LatticeError {
-  return new LatticeError("invalid_argument", `it is no JSON: ${why}`);
+  return new LatticeError("invalid_argument", `it is not valid JSON: ${why}`);
 }

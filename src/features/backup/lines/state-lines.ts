@@ -73,7 +73,7 @@ export function parsedJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw invalid(`it is no JSON: ${(cause as Error).message}`, cause);
+    throw invalid(`it is not valid JSON: ${(cause as Error).message}`, cause);
   }
 }
 

@@ -155,7 +155,10 @@ export class Chain {
   async #commit(parentKey: string | undefined, newest: Parent, isLast: boolean): Promise<void> {
     await this.#head.change(({ instant, oldestAt = newest.instant.at }) => {
       if (this.#head.wasMissing)
-        throw new LatticeError("unavailable", "the head has vanished during the save");
+        throw new LatticeError(
+          "unavailable",
+          "the bucket's head object disappeared during the save",
+        );
       if (instant !== parentKey)
         throw new LatticeError("unavailable", "another node has saved an instant meanwhile");
       assert(

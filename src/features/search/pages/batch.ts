@@ -116,7 +116,7 @@ export class BatchRun implements QuerySeries {
     this.#addresses = addresses;
     for (let first = this.next(); first !== undefined; first = this.next()) {
       if (!this.#request.isWanted())
-        throw new LatticeError("cancelled", "nobody waits for these queries");
+        throw new LatticeError("cancelled", "the caller is no longer waiting for these queries");
       // A deploy may have made the query a handler while this waited.
       checkQuery(registry, this.#request.functionName, this.batch.query);
       first.series = this;
