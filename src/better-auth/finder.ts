@@ -101,7 +101,7 @@ export class Finder {
       const [name, value] = claimOf(table, fields, (field) => valueIn(where, field));
       if (value !== null) found = await read(await this.#ctx.holderOf(this.#rows, name, value));
     }
-    // Without a holder the search goes on, because a row may be older than the rule.
+    // Rows written before the field became unique have no claim, so the caller searches if none is found.
     return found;
   }
 

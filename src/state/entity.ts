@@ -319,7 +319,7 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Keeps some call records at least until a time, and returns whether there were
+   * Extends the needed deduplication records to `until`, and returns whether there were
    * any to extend. All copies must start from the result.
    */
   extendCalls(isNeeded: (record: CallRecord) => boolean, until: number): boolean {

@@ -49,7 +49,10 @@ export interface HttpAttempt extends Omit<CallTerms, "kind"> {
   readonly degradedAllowed: boolean;
   /** How often the node is to show that it is still working. Nodes before 0.6.0 never do. */
   readonly beatMs?: number | undefined;
-  /** Whether an earlier request is open, which may be receiving the answer. Nodes before 0.7.0 ignore it. */
+  /**
+   * Asks for only a sample of a large answer, because an earlier request may still be downloading it.
+   * Nodes before 0.7.0 ignore this field.
+   */
   readonly takesSample?: boolean | undefined;
   /** Differs in every request, so that no cache has an answer for it. Nodes ignore it. */
   readonly nonce?: string;

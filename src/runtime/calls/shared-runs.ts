@@ -112,8 +112,9 @@ export class SharedRun implements Origin {
   }
 
   /**
-   * A shared or slow failure is recorded, or a copy that is on its way would run the handler again.
-   * That does not hold for an idempotency key, under which a later call may want another try.
+   * Returns whether to store this failure, so that a duplicate request cannot rerun the handler.
+   * A failure is stored if the run was slow or has already had a duplicate. It is never stored under
+   * an idempotency key, because a later call with that key may want another try.
    */
   noteFailure(): boolean {
     const isSlow = this.#runs.clock.now() - this.#begunAt >= slowRunMs;

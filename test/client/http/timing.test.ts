@@ -235,7 +235,7 @@ test("every call awaits a Retry-After that fits its deadline", async () => {
   assert.equal(await inTime(counterBehind(fetch, { nodes }).add(1)), 1);
 });
 
-test("a refusal is not indeterminate if its copy was turned away", async () => {
+test("a handler's refusal stays definite when a duplicate request gets 429", async () => {
   const node = playNode(() => after(3_000, refusal));
   let count = 0;
   const fetch: Fetch = (request) =>

@@ -203,7 +203,7 @@ async function extendReceipts(filling: Filling, until: number): Promise<void> {
     await extendRecords(filling, ({ caller }) => callers.has(caller), sentAt, until);
 }
 
-/** Keeps the call records that are needed, and that had not ended by `since`, at least until a time. */
+/** Extends the needed deduplication records to `until`. Skips keys whose records all ended before `since`. */
 async function extendRecords(
   filling: Filling,
   isNeeded: (record: EndedCall) => boolean,
