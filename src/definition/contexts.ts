@@ -295,7 +295,7 @@ export interface HandlerContext<S>
    */
   readonly expireIn: (ms: number) => void;
   /**
-   * Resolves after `ms` (≥ 0) milliseconds. Meanwhile the entity stays locked. Fails with
+   * Resolves after `ms` milliseconds, from 0 to 300,000. Meanwhile the entity stays locked. Fails with
    * `invalid_argument` for an invalid duration.
    */
   readonly sleep: (ms: number) => Promise<void>;

@@ -16,7 +16,7 @@ export interface WatchMembers {
    * neither its sends nor degraded calls.
    *
    * Never rejects. Resolves with `false` after 5 s, if no loop is running, or if the node has no
-   * majority or runs release 0.3.0.
+   * majority.
    */
   sync(): Promise<boolean>;
 }
