@@ -135,12 +135,12 @@ export class NodeLinks implements LinkOwner {
   }
 
   /**
-   * Whether `route`, with no owner left, would find a node that the routing table lacks. Such a node
-   * has no slot and is never in `tried`, so the caller must limit its attempts.
+   * Whether `route`, with no owner left, would find a node that the last full table lacked. Such a node
+   * may have no slot, and is then never in `tried`, so the caller must limit its attempts.
    */
   hasUnlisted(tried: readonly number[]): boolean {
     const link = this.anyReady(tried);
-    return link?.isHealthy === true && this.slotOf(link) < 0;
+    return link?.isHealthy === true && !this.#options.table.listed.has(link.node);
   }
 
   /**

@@ -44,6 +44,8 @@ export interface TableChange {
 }
 
 export class RoutingTable {
+  /** The members that the last full table listed. Later updates by other nodes may have added more. */
+  listed: ReadonlySet<NodeId> = new Set();
   #tableId = 0;
   #partitionCount = 0;
   #owners = new Int16Array(0);
@@ -183,10 +185,10 @@ export class RoutingTable {
    * removed.
    */
   #forget(keep: readonly TableMember[]): boolean {
-    const kept = new Set(keep.map((member) => member.id));
+    this.listed = new Set(keep.map((member) => member.id));
     let changed = false;
     for (const [id, slot] of this.#slots) {
-      if (kept.has(id)) continue;
+      if (this.listed.has(id)) continue;
       this.#slots.delete(id);
       this.#members[slot] = undefined;
       changed = true;

@@ -176,3 +176,25 @@ test("a client that asked a node on the small side of a split finds the majority
   for (const client of clients) await client.get("strict", "a").add();
   await Promise.all(clients.map((client) => client.close()));
 });
+
+test("a client leaves the small side of a split, also after a partial table from the other side", async () => {
+  const cluster = await FakeCluster.start();
+  const [a, b] = [cluster.node("a"), cluster.node("b")];
+  const client = await cluster.connect();
+  const call = () => cluster.time.settled(client.get("cart", "alice").add("tea"));
+  cluster.move(["b"], "a");
+  await cluster.time.run({ untilAt: cluster.time.now + 100 });
+  await call();
+
+  a.answer = () => ({ type: "failure", code: "unavailable" });
+  cluster.owners = ["a"];
+  const table = cluster.table();
+  a.broadcast({ ...table, members: table.members.slice(0, 1) });
+  await cluster.time.run({ untilAt: cluster.time.now + 100 });
+  const partition = cluster.partitionOf("cart", "alice") ^ 1;
+  b.broadcast({ ...table, full: false, owners: [{ partition, members: [1, 2] }] });
+  await cluster.time.run({ untilAt: cluster.time.now + 100 });
+  await call();
+  assert.deepEqual([a.calls.length, b.calls.length], [1, 2]);
+  await cluster.time.settled(client.close());
+});
