@@ -74,6 +74,10 @@ const site: Pair = ["realworld", "realworld-postgres"];
 const cartsByClient: Pair = ["carts", "carts-in-redis"];
 const cartsByHttp: Pair = ["carts-by-http", "carts-in-redis"];
 
+const callsOnRestate: Pair = ["one-durable-by-undici", "restate"];
+const callsOnWorkerd: Pair = ["one-durable-by-undici", "durable-objects"];
+const stepsOnRestate: Pair = ["one-durable-stepping", "restate-stepping"];
+
 const flights: Pair = ["flights-on-three", "flights-on-redis"];
 const flightsOnNewNodes: Pair = ["flights-on-three-new", "flights-on-redis"];
 const bankOnOne: Pair = ["bank-on-one", "bank-postgres"];
@@ -90,6 +94,9 @@ const works: Record<string, readonly Work[]> = {
   headline: [
     ["a blogging site's mix of requests, one node", "Node.js and PostgreSQL", site, "mix"],
     ["adding to a cart, one node", "Node.js and Redis", cartsByClient, "add to a map of 20"],
+    ["a durable counter over HTTP, one node", "Restate", callsOnRestate, many],
+    ["the same", "Durable Objects on `workerd`", callsOnWorkerd, many],
+    ["durable steps of a task, one node", "Restate", stepsOnRestate, many],
     ["durable transfers, three nodes", "PostgreSQL, two standbys", bankOnThree, "uniform"],
     ["the flights of `npm start`, three warm nodes", "Redis, two replicas", flights],
     ["the same on three new nodes", "Redis, two replicas", flightsOnNewNodes],

@@ -181,7 +181,8 @@ module.exports = {
     ...builtinRules(),
   ],
   options: {
-    exclude: { path: "^test/released/" },
+    // The site's settings import tools that only `npm run site` installs.
+    exclude: { path: ["^test/released/", "^scripts/site/\\w+\\.js$"] },
     doNotFollow: { path: ["node_modules", "^dist/"] },
     tsPreCompilationDeps: true,
     tsConfig: { fileName: path.resolve(__dirname, "../../tsconfig.json") },

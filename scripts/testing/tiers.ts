@@ -16,6 +16,8 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
   [["quick", "verify"], ["proof/failover/flights."]],
   // These install whole applications. `examples/templates` and `package/package` test their code.
   [["verify"], ["package/guide.", "package/next/", "package/tracker.", "package/old-peers."]],
+  // This installs the site's tools. `docs/pages` checks the links of the same Markdown.
+  [["verify"], ["package/site/"]],
   // These take minutes to repeat, on more processes, what the other tests of their folders show.
   [["verify"], ["deploy/pods.", "processes/bucket-bank.", "proof/interfaces/newcomer-cli."]],
   [

@@ -24,7 +24,7 @@ export function isBroken(root: string, { target, anchor }: Link): boolean {
 }
 
 /** The explicit anchors of a page, and those that GitHub derives from its headings. */
-function anchorsIn(file: string): Set<string> {
+export function anchorsIn(file: string): Set<string> {
   const text = readProse(file);
   const anchors = new Set<string>();
   for (const heading of text.match(/(?<=^#+ ).*/gm) ?? []) {
