@@ -363,15 +363,16 @@ test("sends and events under way in a backup of 0.2.0 arrive once, in order, and
   }
 });
 
-test("the commands of docs/backup.md run as they stand there", async (t) => {
+test("the commands of docs/backup.md and docs/export.md run as they stand there", async (t) => {
   const [first = assert.fail()] = source;
   const [other, restored] = [await start(), await start()];
   t.after(() => Promise.all([other.stop(), restored.stop()]));
   const npx = path.join(folder, "npx");
   await writeFile(npx, `#!/bin/sh\nshift\nexec "${process.execPath}" "${program}" "$@"\n`);
   await chmod(npx, 0o755);
-  const page = await readFile(path.join(repositoryRoot, "docs/backup.md"), "utf8");
-  const commands = [...page.matchAll(/^npx latticework state .*$/gm)].map(([line]) => line);
+  const read = (page: string) => readFile(path.join(repositoryRoot, "docs", page), "utf8");
+  const pages = (await read("backup.md")) + (await read("export.md"));
+  const commands = [...pages.matchAll(/^npx latticework state .*$/gm)].map(([line]) => line);
   assert.equal(commands.length, 6);
   for (const line of commands) {
     const here = line
