@@ -13,7 +13,13 @@ import { guideFiles } from "./read-guide.ts";
 
 /** Pages whose code is tested together with that of another page, in that page's folder. */
 const sharedFolders: Readonly<Record<string, string>> = {
+  "calling-functions": "functions",
+  expiry: "functions",
   "long-work": "functions",
+  "http-client": "http",
+  "own-server": "http",
+  grants: "identity",
+  offline: "documents",
   react: "browsers",
   timers: "functions",
   versions: "functions",
