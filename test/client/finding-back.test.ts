@@ -181,7 +181,8 @@ test("a client leaves the small side of a split, also after a partial table from
   const cluster = await FakeCluster.start();
   const [a, b] = [cluster.node("a"), cluster.node("b")];
   const client = await cluster.connect();
-  const call = () => cluster.time.settled(client.get("cart", "alice").add("tea"));
+  const cart = client.get("cart", "alice");
+  const call = () => cluster.time.settled(cart.add({ sku: "tea", quantity: 1 }));
   cluster.move(["b"], "a");
   await cluster.time.run({ untilAt: cluster.time.now + 100 });
   await call();
