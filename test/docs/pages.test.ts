@@ -11,6 +11,7 @@ import { verbs } from "../../src/cli/verbs.ts";
 import { checkConnectOptions } from "../../src/client/connect-options.ts";
 import { mergeCallOptions } from "../../src/definition/calling/call-options.ts";
 import { checkFunctionOptions } from "../../src/definition/function-options.ts";
+import { statusOf } from "../../src/gateway/problem.ts";
 import { errorCodes, LatticeError } from "../../src/model/error.ts";
 import type { NodeEvent } from "../../src/runtime/diagnostics/node-event.ts";
 import { nextTemplate } from "../../src/cli/init/next-template.ts";
@@ -68,6 +69,15 @@ test("docs/errors.md has a row for every error code, and for no other", () => {
     .map(([code = ""]) => /^`(\w+)`$/.exec(code)?.[1])
     .filter((code) => code !== undefined);
   assert.deepEqual(codes.sort(), [...errorCodes].sort());
+});
+
+test("docs/http.md states the status of every error code", () => {
+  const stated = rows("docs/http.md")
+    .filter(([status = ""]) => /^\d{3}$/.test(status))
+    .flatMap(([status, codes = ""]) =>
+      codes.split(", ").map((code) => [code.replaceAll("`", ""), Number(status)]),
+    );
+  assert.deepEqual(Object.fromEntries(stated), statusOf);
 });
 
 test("docs/limits.md states the limits of the code", () => {
