@@ -102,7 +102,7 @@ export class Caller implements CallOwner {
     this.#engine = new CallEngine(random, ({ isStateless, partition, tried }) =>
       isStateless
         ? links.anyReady(tried) !== undefined
-        : links.hasOther(partition, tried) || links.hasUnlisted(tried),
+        : links.hasOther(partition, tried) || links.unlisted(tried) !== undefined,
     );
     this.#dispatch = new CallDispatch({
       clock,

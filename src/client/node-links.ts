@@ -6,6 +6,7 @@ import { withoutLogin } from "../model/address-login.ts";
 import type { PartitionId } from "../model/ids.ts";
 import { randomBelow, type Random } from "../model/random.ts";
 import type { Platform } from "../platform/platform.ts";
+import { maxAttemptsAtOnce } from "../routing/retry-policy.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import { chooseReader, chooseTarget, standings } from "../routing/target.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -115,9 +116,11 @@ export class NodeLinks implements LinkOwner {
     const link = this.direct
       ? this.#bySlot[chooseTarget(this.#options.table, partition, this.#standing, tried)]
       : undefined;
-    if (link === undefined) return this.anyReady(tried) ?? this.anyReady([]);
-    if (link.isIdle) link.dial();
-    return link;
+    // The table may come from the small side of a split, so the last attempt before a back-off looks beyond it.
+    const isLast = tried.length >= (link === undefined ? 1 : maxAttemptsAtOnce);
+    const chosen = (isLast ? this.unlisted(tried) : undefined) ?? link;
+    if (chosen?.isIdle === true) chosen.dial();
+    return chosen ?? this.anyReady(tried) ?? this.anyReady([]);
   }
 
   /** The link to a random owner, dialled if necessary; `undefined` if none is healthy. */
@@ -135,12 +138,14 @@ export class NodeLinks implements LinkOwner {
   }
 
   /**
-   * Whether `route`, with no owner left, would find a node that the last full table lacked. Such a node
-   * may have no slot, and is then never in `tried`, so the caller must limit its attempts.
+   * A healthy link to a node that the last full table lacked, and that may be across a split. Such a
+   * node may have no slot, and is then never in `tried`, so the caller must limit its attempts.
    */
-  hasUnlisted(tried: readonly number[]): boolean {
-    const link = this.anyReady(tried);
-    return link?.isHealthy === true && !this.#options.table.listed.has(link.node);
+  unlisted(tried: readonly number[]): NodeLink | undefined {
+    const { listed } = this.#options.table;
+    return [...this.#byAddress.values()].find(
+      (link) => link.isHealthy && !listed.has(link.node) && !tried.includes(this.slotOf(link)),
+    );
   }
 
   /**

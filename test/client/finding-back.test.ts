@@ -177,6 +177,42 @@ test("a client that asked a node on the small side of a split finds the majority
   await Promise.all(clients.map((client) => client.close()));
 });
 
+for (const { nodes, replicas } of [
+  { nodes: 9, replicas: 3 },
+  { nodes: 15, replicas: 5 },
+]) {
+  test(`a client leaves the small side of a split of ${nodes} nodes with ${replicas} replicas`, async () => {
+    const strict = defineFunction({
+      whenSplit: "refuse",
+      state: { sum: crdt.counter() },
+      handlers: { add: ({ state }) => state.sum.add(1) },
+    });
+    await using cluster = await createTestCluster({
+      functions: { strict },
+      nodes,
+      replicas,
+      partitions: 16,
+    });
+    const ids = cluster.nodes.map(({ id }) => id);
+    const keys = Array.from({ length: 10 }, (_, n) => `k${n}`);
+    const clients = await Promise.all([0, 1, 2].map(() => cluster.connect()));
+    for (const client of clients) for (const key of keys) await client.get("strict", key).add();
+    cluster.split(ids.slice(0, nodes >> 1), ids.slice(nodes >> 1));
+    await cluster.advance(30_000);
+
+    const majority = cluster.node(`node-${nodes}`);
+    const outcomes = await Promise.allSettled(keys.map((key) => majority.get("strict", key).add()));
+    const served = keys.filter((_, n) => outcomes[n]!.status === "fulfilled");
+    assert.ok(served.length > 0);
+    // Between the rounds, both sides send their tables.
+    for (let round = 0; round < 5; round++) {
+      for (const client of clients) for (const key of served) await client.get("strict", key).add();
+      await cluster.advance(60_000);
+    }
+    await Promise.all(clients.map((client) => client.close()));
+  });
+}
+
 test("a client leaves the small side of a split, also after a partial table from the other side", async () => {
   const cluster = await FakeCluster.start();
   const [a, b] = [cluster.node("a"), cluster.node("b")];
