@@ -331,6 +331,8 @@ export interface ReplyMessage {
 export const replyFlags = { degraded: 1, fromDedupe: 2, seen: 4, synced: 8 } as const;
 /** A reply flag that only nodes see: the nested call has changed nothing. */
 export const unchangedFlag = 16;
+/** A flag of such a reply, or of a failure's `progress`: the nested call has read `ctx.callId`. */
+export const readIdFlag = 32;
 
 /** How far a nested call got before it failed: its handler has begun, and it has changed other keys. */
 export const failureFlags = { hasRun: 2, hadEffects: 4 } as const;

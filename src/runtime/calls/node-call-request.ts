@@ -68,6 +68,7 @@ export interface NodeCallSuccess {
   /** The log positions that the call has seen, if it belongs to a session. */
   readonly seen: readonly SeenPosition[] | undefined;
   readonly record?: RecordUse;
+  readonly hasReadId?: boolean;
 }
 
 export type NodeCallEnd =
@@ -81,4 +82,5 @@ export type NodeCallEnd =
       readonly lateAt?: number | undefined;
       readonly hasRun?: boolean;
       readonly hadEffects?: boolean;
+      readonly hasReadId?: boolean;
     };

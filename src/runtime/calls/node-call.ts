@@ -31,6 +31,7 @@ import {
 import { noneTried } from "../../routing/target.ts";
 import {
   failureFlags,
+  readIdFlag,
   replyFlags,
   unchangedFlag,
   type CallMessage,
@@ -115,6 +116,7 @@ export class NodeCall
   /** What the failed attempts of a journaled call have told, as in `FailedCall`. */
   #hasRun = false;
   #hadEffects = false;
+  #hasReadId = false;
 
   constructor(
     services: NodeCallServices,
@@ -378,6 +380,7 @@ export class NodeCall
         (message.flags & unchangedFlag) !== 0,
         (message.flags & replyFlags.fromDedupe) !== 0,
       ),
+      hasReadId: (message.flags & readIdFlag) !== 0,
     });
   }
 
@@ -416,11 +419,13 @@ export class NodeCall
           node: this.#services.self,
           seen: this.metadata.inSession ? outcome.seen : undefined,
           record: this.#recordUse(outcome.isUnchanged === true, outcome.fromDedupe),
+          hasReadId: outcome.hasReadId === true,
         });
         return;
       case "failed":
         this.#hasRun ||= outcome.hasRun === true;
         this.#hadEffects ||= outcome.hadEffects === true;
+        this.#hasReadId ||= outcome.hasReadId === true;
         this.#endedWith(outcome.error);
         return;
       case "degraded_offered":
@@ -454,6 +459,7 @@ export class NodeCall
     const { progress = 0 } = failure;
     this.#hasRun ||= (progress & failureFlags.hasRun) !== 0;
     this.#hadEffects ||= (progress & failureFlags.hadEffects) !== 0;
+    this.#hasReadId ||= (progress & readIdFlag) !== 0;
     this.#endedWith(errorOf(failure, failure.code, this.address));
   }
 
@@ -570,7 +576,13 @@ export class NodeCall
   #named(end: NodeCallEnd & { readonly type: "failed" }): NodeCallEnd {
     const { caller, number, path } = this.metadata;
     const error = ofCall(end.error, callId(caller, number, path));
-    return { ...end, error, hasRun: this.#hasRun, hadEffects: this.#hadEffects };
+    return {
+      ...end,
+      error,
+      hasRun: this.#hasRun,
+      hadEffects: this.#hadEffects,
+      hasReadId: this.#hasReadId,
+    };
   }
 
   get #name(): string {

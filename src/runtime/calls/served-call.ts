@@ -15,6 +15,7 @@ import type { Finding, Followed, Probe, TurnOutcome } from "../turns/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import {
   failureFlags,
+  readIdFlag,
   replyFlags,
   unchangedFlag,
   type CallMessage,
@@ -134,6 +135,7 @@ export class ServedCall implements TurnRequest {
             (outcome.synced ? replyFlags.synced : 0) |
             (outcome.fromDedupe ? replyFlags.fromDedupe : 0) |
             (outcome.isUnchanged === true ? unchangedFlag : 0) |
+            (outcome.hasReadId === true ? readIdFlag : 0) |
             (outcome.seen.length > 0 ? replyFlags.seen : 0),
           copies: outcome.copies,
           hops: this.#call.hop,
@@ -144,9 +146,11 @@ export class ServedCall implements TurnRequest {
         return;
       case "failed": {
         const failure = failureOf(this.#call.id, outcome.error, this.#self);
-        const { hasRun = false, hadEffects = false } = outcome;
+        const { hasRun = false, hadEffects = false, hasReadId = false } = outcome;
         const progress =
-          (hasRun ? failureFlags.hasRun : 0) | (hadEffects ? failureFlags.hadEffects : 0);
+          (hasRun ? failureFlags.hasRun : 0) |
+          (hadEffects ? failureFlags.hadEffects : 0) |
+          (hasReadId ? readIdFlag : 0);
         this.#origin.answer(progress === 0 ? failure : { ...failure, progress });
         return;
       }

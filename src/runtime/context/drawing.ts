@@ -27,9 +27,10 @@ export function drawRandom(turn: Turn, services: TurnServices): number {
 }
 
 /**
- * Makes an id from the identity of a turn's work, so that it needs no note.
+ * Makes an id from the identity of a turn's work, so that it needs no note. An idempotency key may name
+ * new work once it is forgotten, so the ids of such work also depend on a draw.
  * @param purpose tells ids apart whose order may differ between runs
- * @param isTaken whether the key uses an id already, as it may if an idempotency key is used again
+ * @param isTaken whether the key uses an id already
  */
 export function drawId(
   turn: Turn,
@@ -38,8 +39,10 @@ export function drawId(
   isTaken: (id: string) => boolean,
 ): string {
   if (!hasName(turn)) return services.platform.ids.unique();
-  turn.journal?.madeId();
   const { caller, number } = workOf(turn, services);
+  const salt = number === 0 ? journalOf(turn, services)?.draws.seed(services.platform.random) : [];
+  if (salt === undefined) return services.platform.ids.unique();
+  turn.journal?.madeId();
   const origin = [
     turn.name,
     turn.request.metadata.principal,
@@ -47,6 +50,7 @@ export function drawId(
     number,
     turn.identity,
     purpose,
+    ...salt,
   ];
   for (;;) {
     const id = idOf([...origin, turn.countOccurrence(purpose)]).slice(0, idLength);

@@ -106,6 +106,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get callId(): string | undefined {
+    this.#turn.noteIdRead();
     return stableCallId(this.#notAborted());
   }
 

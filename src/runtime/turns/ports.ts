@@ -177,6 +177,8 @@ export interface FailedCall {
   readonly hasRun?: boolean;
   /** Whether it has changed other keys before it failed. */
   readonly hadEffects?: boolean;
+  /** Whether it, or a call further down, has read `ctx.callId`. */
+  readonly hasReadId?: boolean;
 }
 
 export type AskEnd =
@@ -187,6 +189,7 @@ export type AskEnd =
       readonly taken?: Value | undefined;
       readonly degraded?: boolean;
       readonly record?: RecordUse;
+      readonly hasReadId?: boolean;
     }
   | FailedCall;
 
@@ -241,6 +244,8 @@ export type TurnOutcome =
       readonly fromDedupe: boolean;
       /** Whether a journaled call has committed nothing, here or further down. */
       readonly isUnchanged?: boolean;
+      /** Whether such a call has read `ctx.callId`, here or further down. */
+      readonly hasReadId?: boolean;
       /**
        * The log positions that the call and its nested calls have seen, for the caller's session.
        */

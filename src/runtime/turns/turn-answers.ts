@@ -185,6 +185,7 @@ export class TurnAnswers {
           degraded: degraded || turn.hasDegradedRead,
           fromDedupe,
           isUnchanged: !hasEffects,
+          hasReadId: !hasEffects && turn.hasReadId,
           seen: seenBy(turn, this.#services),
         });
       if (turn.hasAfterCommit && error === undefined) this.#afterCommit(turn);

@@ -43,7 +43,11 @@ export function named(turn: Turn, outcome: TurnOutcome): TurnOutcome {
   if (outcome.type !== "failed") return outcome;
   const error = turn.mayHaveChangedOthers ? afterEffects(outcome.error) : outcome.error;
   const hasRun = turn.hasRun && (turn.askPath?.runAt ?? 0) > 0;
-  return { ...outcome, error: ofCall(error, turn.callId), ...(hasRun && { hasRun }) };
+  return {
+    ...outcome,
+    error: ofCall(error, turn.callId),
+    ...(hasRun && { hasRun, hasReadId: turn.hasReadId }),
+  };
 }
 
 export function turnError(

@@ -273,6 +273,15 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#open().shortId = id;
   }
 
+  /** Whether the handler, or one that it has called, has read `ctx.callId`, and so may have told an outside service. */
+  get hasReadId(): boolean {
+    return this.#extras?.hasReadId === true;
+  }
+
+  noteIdRead(): void {
+    this.#open().hasReadId = true;
+  }
+
   /** The name of the turn's work, once it has been needed (`context/work.ts`). */
   get work(): Work | undefined {
     return this.#extras?.work;
@@ -806,6 +815,7 @@ export class TurnExtras {
   askNumber = 0;
   askPath: AskPath | undefined = undefined;
   shortId: string | undefined = undefined;
+  hasReadId = false;
   work: Work | undefined = undefined;
   occurrences: Map<string, number> | undefined = undefined;
   changingAskCount = 0;

@@ -32,6 +32,7 @@ const step = fc.record(
     seenAt: count,
     drawn: fc.tuple(count, count),
     hadRandom: fc.boolean(),
+    pinsDraws: fc.boolean(),
     answer: maybe(fc.oneof(fc.uint8Array(), error)),
   },
   plain,

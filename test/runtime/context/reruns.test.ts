@@ -71,16 +71,18 @@ test("a callee's id and a timer's do not depend on how many queries came before"
     await ctx.get(account, "a").add(1);
   });
   await shop.close("a");
-  await shop.run("idempotency key");
-  await shop.retry("idempotency key");
+  await shop.run("task");
+  await shop.retry("task");
   assert.deepEqual([callIds.length, new Set(callIds).size], [2, 1]);
   assert.deepEqual([timerIds.length, new Set(timerIds).size], [2, 1]);
 });
 
-test("an idempotency key that is used again does not replace the first call's timer", async (t) => {
-  const shop = await openShop(t, (ctx) =>
-    Promise.resolve(ctx.schedule("work", { inMs: 600 * minuteMs })),
-  );
+test("an idempotency key that is used again gives new ids, also if the first timer is gone", async (t) => {
+  const shop = await openShop(t, (ctx) => {
+    const id = ctx.schedule("work", { inMs: minuteMs });
+    ctx.cancelTimer(id);
+    return Promise.resolve(id);
+  });
   await shop.run("idempotency key");
   await shop.cluster.advance(15 * minuteMs);
   // The key drops its expired records with its next change.

@@ -7,7 +7,7 @@ const define = defineFunction.with({ strict: true });
 const state = { results: crdt.list<string>() };
 export type Context = HandlerContext<typeof state>;
 
-/** The `ctx.callId` of every run of `account.add`, as an outside service would see them. */
+/** The `ctx.callId` of every run of `account.add` and of the gateway, as an outside service would see them. */
 export const callIds: string[] = [];
 
 const rules = define({ handlers: { allows: (_, isClosed: boolean) => !isClosed } });
@@ -34,6 +34,20 @@ export const account = define({
     close: (ctx, isClosed: boolean) => ctx.state.isClosed.set(isClosed),
   },
   queries: { entries: (ctx) => ctx.state.entries.toArray() },
+});
+
+/** Calls an outside service, and changes no state. */
+export const gateway = define({
+  deadlineMs: 1_000,
+  state,
+  handlers: {
+    charge: (ctx, _at: number): void => void callIds.push(ctx.callId!),
+    /** Misses its deadline twice. */
+    async hang(ctx, _at: number): Promise<void> {
+      if (callIds.push(ctx.callId!) < 3) await ctx.sleep(2_000);
+    },
+    pass: (ctx, to: string): Promise<void> => ctx.get(gateway, to).charge(ctx.now()),
+  },
 });
 
 /** Misses its deadline every time. */
@@ -76,7 +90,7 @@ export type Caller = (typeof callers)[number];
 export async function openShop(t: TestContext, work: Work, nodes = 1) {
   current = work;
   callIds.length = 0;
-  const functions = { account, order, rules, sloth, till };
+  const functions = { account, gateway, order, rules, sloth, till };
   const cluster = await createTestCluster({ functions, nodes, partitions: 4 });
   t.after(() => cluster.close());
   const handle = cluster.client.get("order", "o");

@@ -16,6 +16,7 @@ import {
   emptyScript,
   followsDraw,
   idOfStep,
+  isBinding,
   mayStand,
   noDraws,
   type Opening,
@@ -151,9 +152,8 @@ export class Journal {
   /** Whether this work has had an effect on another key, as far as this run knows. */
   get hasEffects(): boolean {
     const { retry } = this.opening;
-    const standingCount = retry === undefined ? 0 : retry.expected.length + retry.others.length;
     return (
-      standingCount > 0 ||
+      (retry !== undefined && (retry.expected.length > 0 || retry.others.some(mayStand))) ||
       this.#steps.filter(({ effect }) => effect !== "none").length > this.statelessInVainCount
     );
   }
@@ -222,8 +222,10 @@ export class Journal {
 
   /** Adds a step to the run. If it has an `answer`, it is not to be made again. */
   begin(request: Request, known = this.identify(request)): MadeStep {
-    const isRepeated = typeof known !== "number";
-    const isScripted = isRepeated && this.#scripted?.has(known) === true;
+    const isKnown = typeof known !== "number";
+    const isScripted = isKnown && this.#scripted?.has(known) === true;
+    // A retry makes a call anew if it knows it only for its draws.
+    const isRepeated = isKnown && (isScripted || known.effect !== "none");
     const isCall = request.kind === "call";
     const ordinal = isCall ? ++this.countsOf(request.key).made : 0;
     const step = isScripted ? known : this.#addStep(request, known, ordinal);
@@ -264,6 +266,7 @@ export class Journal {
       seenAt: 0,
       drawn: noDraws,
       effect: isCertain ? "certain" : kind === "stateless" ? "possible" : "none",
+      pinsDraws: typeof known !== "number" && known.pinsDraws,
       answer: isCertain ? known.answer : undefined,
     };
     this.#steps.push(step);
@@ -273,6 +276,7 @@ export class Journal {
 
   /** Notes how a call has ended. Returns that end as the handler is to see it. */
   answered({ step, mayBeOld }: MadeStep, end: AskEnd): AskEnd {
+    step.pinsDraws ||= end.hasReadId === true && followsDraw(step);
     // A retry with old draws keeps the order of the failed run, but gets new answers.
     if (step.seenAt > 0 && step.effect !== "certain") {
       this.#unsaved.push(step);
@@ -380,11 +384,11 @@ function openingOf(notes: readonly Note[]): Opening {
   return { ...opening, script, isComplete: opening.isComplete && notes.length === 1 };
 }
 
-/** Returns the calls whose effects stand and that a run has not made again. */
+/** Returns the binding calls that a run has not made again. */
 export function unmadeCalls(journal: Journal): Step[] {
   const { retry } = journal.opening;
   const known = [...(retry?.expected ?? []), ...(retry?.others ?? []), ...journal.script.steps];
   const byId = new Map(known.map((step) => [idOfStep(step), step]));
   for (const { step } of journal.made) byId.delete(idOfStep(step));
-  return [...byId.values()].filter(mayStand);
+  return [...byId.values()].filter(isBinding);
 }

@@ -3,6 +3,7 @@ import {
   followsDraw,
   handlerOf,
   idOfStep,
+  mayStand,
   targetOf,
   type Request,
   type Retry,
@@ -17,7 +18,10 @@ export class MissingCalls {
   /** The missing calls by key and operation, and those that came after a draw by function and operation. */
   readonly #byTarget = new Map<string, Set<Step>>();
   readonly #drawnByHandler = new Map<string, Set<Step>>();
-  /** All standing calls that came after a draw and are not made yet, by key and operation. */
+  /**
+   * All binding calls that came after a draw and are not made yet, by key and operation. Those that only
+   * pin their draws are never missing, so they are found here by function and operation.
+   */
   readonly #drawnByTarget = new Map<string, Set<string>>();
   /** The missing calls that a draw may have chosen to make. */
   readonly #chosen = new Set<Step>();
@@ -25,13 +29,13 @@ export class MissingCalls {
   constructor(retry: Retry) {
     this.#retry = retry;
     this.#tried = new Set(retry.tried);
-    this.#standing = new Set([...retry.expected, ...retry.others].map(idOfStep));
+    this.#standing = new Set([...retry.expected, ...retry.others].filter(mayStand).map(idOfStep));
     for (const step of retry.expected) {
       this.#all.set(idOfStep(step), step);
       for (const set of this.#setsOf(step)) set.add(step);
     }
     for (const step of [...retry.expected, ...retry.others].filter(followsDraw))
-      setIn(this.#drawnByTarget, targetOf(step)).add(idOfStep(step));
+      setIn(this.#drawnByTarget, (mayStand(step) ? targetOf : handlerOf)(step)).add(idOfStep(step));
   }
 
   get all(): Step[] {
@@ -44,7 +48,7 @@ export class MissingCalls {
 
   made(step: Step): void {
     const id = idOfStep(step);
-    this.#drawnByTarget.get(targetOf(step))?.delete(id);
+    for (const name of namesOf(step)) this.#drawnByTarget.get(name)?.delete(id);
     const expected = this.#all.get(id);
     if (expected === undefined) return;
     this.#all.delete(id);
@@ -63,7 +67,8 @@ export class MissingCalls {
   blamesDraws(request: Request | undefined): boolean {
     const { fallback, fallbackLevel } = this.#retry;
     if (fallback === undefined || fallbackLevel === 2) return false;
-    if (request !== undefined && this.#drawnByTarget.get(targetOf(request))?.size) return true;
+    const names = request === undefined ? [] : namesOf(request);
+    if (names.some((name) => this.#drawnByTarget.get(name)?.size)) return true;
     return fallbackLevel === 0 && this.#suspectsDraws(request);
   }
 
@@ -83,6 +88,10 @@ export class MissingCalls {
     if (step.hadRandom || suspectsTime) sets.push(this.#chosen);
     return sets;
   }
+}
+
+function namesOf(request: Request): string[] {
+  return [targetOf(request), handlerOf(request)];
 }
 
 function setIn<T>(sets: Map<string, Set<T>>, name: string): Set<T> {

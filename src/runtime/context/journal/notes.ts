@@ -109,7 +109,7 @@ function readScript(from: ByteReader): Script {
 
 function writeStep(step: Step): void {
   const error = errorOf(step);
-  writeFlags(step.hadRandom, step.answer !== undefined, error !== undefined);
+  writeFlags(step.hadRandom, step.answer !== undefined, error !== undefined, step.pinsDraws);
   writer.u8(stepKinds.indexOf(step.kind));
   writer.u8(effects.indexOf(step.effect));
   for (const text of [step.key, step.operation, step.digest]) writer.string(text);
@@ -121,7 +121,7 @@ function writeStep(step: Step): void {
 }
 
 function readStep(from: ByteReader): Step {
-  const [hadRandom, hasAnswer, hasError] = readFlags(from);
+  const [hadRandom, hasAnswer, hasError, pinsDraws] = readFlags(from);
   return {
     kind: stepKinds[from.u8()]!,
     effect: effects[from.u8()]!,
@@ -135,6 +135,7 @@ function readStep(from: ByteReader): Step {
     seenAt: from.varint(),
     drawn: [from.varint(), from.varint()],
     hadRandom,
+    pinsDraws,
     answer: hasError ? readError(from) : hasAnswer ? from.bytes() : undefined,
   };
 }
@@ -162,13 +163,13 @@ function readError(from: ByteReader): LatticeError {
   return new LatticeError(code, message, { ...details, data });
 }
 
-function writeFlags(first: boolean, second: boolean, third = false): void {
-  writer.u8((first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0));
+function writeFlags(first: boolean, second: boolean, third = false, fourth = false): void {
+  writer.u8((first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0) | (fourth ? 8 : 0));
 }
 
-function readFlags(from: ByteReader): [boolean, boolean, boolean] {
+function readFlags(from: ByteReader): [boolean, boolean, boolean, boolean] {
   const flags = from.u8();
-  return [(flags & 1) !== 0, (flags & 2) !== 0, (flags & 4) !== 0];
+  return [(flags & 1) !== 0, (flags & 2) !== 0, (flags & 4) !== 0, (flags & 8) !== 0];
 }
 
 function writeList<T>(items: readonly T[], write: (item: T) => void): void {

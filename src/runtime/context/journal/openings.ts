@@ -7,6 +7,7 @@ import {
   followsDraw,
   handlerOf,
   idOfStep,
+  isBinding,
   labelOf,
   mayStand,
   targetOf,
@@ -21,7 +22,7 @@ import { failedAt, isRead, lastingOf, thrownStepOf, undosOf, unfinishedOf } from
 /** The next run continues this one, up to its last effect. */
 export function afterInterruption(journal: Journal, stallCount = 0): Opening {
   const { script, opening, isBehind } = journal;
-  const last = script.steps.findLast(({ effect }) => effect !== "none");
+  const last = script.steps.findLast(isReplayedUpTo);
   const cut = upTo(script, last);
   // A note of version 0.7.0 has draws for calls that it does not list, and this run may not have got to.
   const { seed, readings } = isBehind && journal.hasEarlierIds ? script : cut;
@@ -34,9 +35,9 @@ export function afterInterruption(journal: Journal, stallCount = 0): Opening {
  */
 export function afterRulingOut(journal: Journal, step: Step): Opening | undefined {
   const { opening, script } = journal;
-  if (step.effect !== "none" || opening.isUndoing || journal.hasOldDraws) return undefined;
+  if (isReplayedUpTo(step) || opening.isUndoing || journal.hasOldDraws) return undefined;
   const replayed = opening.script.steps;
-  const last = script.steps.findLast(({ effect }) => effect !== "none");
+  const last = script.steps.findLast(isReplayedUpTo);
   const lastAt = last?.madeAt ?? 0;
   if (lastAt > step.madeAt || !replayed.includes(step)) return undefined;
   const hasAnswer = replayed.some(
@@ -44,6 +45,10 @@ export function afterRulingOut(journal: Journal, step: Step): Opening | undefine
   );
   if (!hasAnswer && drawsBefore(step) === drawsBefore(last)) return undefined;
   return { ...opening, script: upTo(script, last), isComplete: true };
+}
+
+function isReplayedUpTo({ effect, pinsDraws }: Step): boolean {
+  return effect !== "none" || pinsDraws;
 }
 
 function drawsBefore(step: Step | undefined): number {
@@ -64,7 +69,7 @@ export function afterFailure(journal: Journal, isRefusal: boolean): Opening {
   }
   const { script } = journal;
   const steps = script.steps.map((step) => (unfinished.has(step) ? unseen(step) : step));
-  const last = steps.findLast(({ effect }) => effect !== "none");
+  const last = steps.findLast(isReplayedUpTo);
   return {
     ...afterInterruption(journal),
     script: upTo({ ...script, steps }, last),
@@ -143,11 +148,14 @@ export function forOperator(journal: Journal, opening: Opening): Opening {
     ...retry.fallback,
     steps: retry.fallback.steps.map(renamed),
   };
-  return { ...opening, retry: { ...retry, epochs, fallback } };
+  const others = retry.others.filter(mayStand);
+  return { ...opening, retry: { ...retry, others, epochs, fallback } };
 }
 
-/** The next run begins as if it were the first. */
+/** The next run begins as if it were the first, unless a call has pinned its draws. */
 export function afterNoEffect(journal: Journal): Opening {
+  if (journal.made.some(({ step }) => step.pinsDraws))
+    return retrying(journal, retryOf(journal, Infinity, new Set()));
   const { retry } = journal.opening;
   return retrying(journal, retry && { ...retry, fallback: undefined });
 }
@@ -164,13 +172,15 @@ function retryOf(journal: Journal, failedAt: number, undone: ReadonlySet<EntityN
   const expectedUntil = thrown?.seenAt ?? failedAt;
   // A retry is given the call that has succeeded, and so never gets to the tries before it.
   const isExpected = (step: Step): boolean =>
-    step.madeAt < expectedUntil && (step.effect === "certain" || !succeeded.has(labelOf(step)));
+    mayStand(step) &&
+    step.madeAt < expectedUntil &&
+    (step.effect === "certain" || !succeeded.has(labelOf(step)));
   const unmade = unmadeCalls(journal);
   const wasOther = new Set(before?.others.map(idOfStep));
   const mayNeedNewTime = journal.hasOldDraws && thrown === undefined;
   // If the old time has not led to a call either, then the new time was not the reason.
   const isCarried = (step: Step): boolean =>
-    !wasOther.has(idOfStep(step)) && (step.hadRandom || !mayNeedNewTime);
+    mayStand(step) && !wasOther.has(idOfStep(step)) && (step.hadRandom || !mayNeedNewTime);
   const carried = unmade.filter(isCarried);
   const expected = made.filter(isExpected);
   const fallback = fallbackOf(journal, made, unmade);
@@ -243,5 +253,5 @@ function upTo({ steps, seed, readings }: Script, last: Step | undefined): Script
 }
 
 function madeCalls({ made }: Journal): Step[] {
-  return made.map(({ step }) => step).filter(mayStand);
+  return made.map(({ step }) => step).filter(isBinding);
 }

@@ -45,6 +45,11 @@ export interface Step extends Request {
   /** How much the handler had drawn when it saw the outcome. */
   drawn: DrawCounts;
   effect: Effect;
+  /**
+   * Whether the call came after a draw, and its handler has read `ctx.callId`. Other draws could change
+   * that id, which an outside service may know, so later runs keep the draws even if the call has changed nothing.
+   */
+  pinsDraws: boolean;
   /** The encoded result or the error of a call. A large result that the callee has recorded is left out. */
   answer: Uint8Array | LatticeError | undefined;
 }
@@ -62,7 +67,7 @@ export interface Script {
 export interface Retry {
   /** The calls whose effects stand, and that came before a failure, so that a retry should make them too. */
   readonly expected: readonly Step[];
-  /** The other calls whose effects stand, such as one that has logged a failure. */
+  /** The other calls whose effects stand, such as one that has logged a failure, and those that pin their draws. */
   readonly others: readonly Step[];
   /** How often the calls of each key have been given new names, as they are when its effects have been undone. */
   readonly epochs: ReadonlyMap<EntityName, number>;
@@ -110,6 +115,11 @@ export function handlerOf({ key, operation }: Request): string {
 /** Whether a step is a call that has, or may have, changed something. */
 export function mayStand({ kind, effect }: Step): boolean {
   return kind === "call" && effect !== "none";
+}
+
+/** Whether a later run that makes this call again must give it the same input. */
+export function isBinding(step: Step): boolean {
+  return mayStand(step) || step.pinsDraws;
 }
 
 export function followsDraw({ readingCount, hadRandom }: Step): boolean {
