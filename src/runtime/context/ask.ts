@@ -129,7 +129,7 @@ export class MadeAsk {
     const { turn } = this;
     const { step, mayChange } = this.#parts;
     turn.endAsk(this.open);
-    if (given.hasReadId === true) turn.noteIdRead();
+    if (given.hasReadId === true) turn.noteIdRead("callee");
     if (mayChange && (how === "held" || hasChangedNothing(given))) turn.countChangingAsk(-1);
     if (step !== undefined && !turn.isRevoked) this.#endStep(step, given, how);
     else if (given.type === "failed") this.#deliver(given, false);

@@ -28,7 +28,7 @@ export function drawRandom(turn: Turn, services: TurnServices): number {
 
 /**
  * Makes an id from the identity of a turn's work, so that it needs no note. An idempotency key may name
- * new work once it is forgotten, so the ids of such work also depend on a draw.
+ * new work once it is forgotten, so the ids of such work also depend on its journal's salt.
  * @param purpose tells ids apart whose order may differ between runs
  * @param isTaken whether the key uses an id already
  */
@@ -40,7 +40,7 @@ export function drawId(
 ): string {
   if (!hasName(turn)) return services.platform.ids.unique();
   const { caller, number } = workOf(turn, services);
-  const salt = number === 0 ? journalOf(turn, services)?.draws.seed(services.platform.random) : [];
+  const salt = number === 0 ? journalOf(turn, services)?.salt(services.platform.random) : 0;
   if (salt === undefined) return services.platform.ids.unique();
   turn.journal?.madeId();
   const origin = [
@@ -50,7 +50,7 @@ export function drawId(
     number,
     turn.identity,
     purpose,
-    ...salt,
+    ...(number === 0 ? [salt] : []),
   ];
   for (;;) {
     const id = idOf([...origin, turn.countOccurrence(purpose)]).slice(0, idLength);

@@ -106,7 +106,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get callId(): string | undefined {
-    this.#turn.noteIdRead();
+    this.#turn.noteIdRead("handler");
     return stableCallId(this.#notAborted());
   }
 

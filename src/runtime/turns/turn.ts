@@ -273,13 +273,18 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#open().shortId = id;
   }
 
-  /** Whether the handler, or one that it has called, has read `ctx.callId`, and so may have told an outside service. */
+  /**
+   * Whether an outside service may have acted under the `ctx.callId` of this handler, or of one that it
+   * has called. A handler that refuses its call is taken to know that the service has not.
+   */
   get hasReadId(): boolean {
-    return this.#extras?.hasReadId === true;
+    const reader = this.#extras?.idReader;
+    return reader === "callee" || (reader === "handler" && !this.hasRefused);
   }
 
-  noteIdRead(): void {
-    this.#open().hasReadId = true;
+  noteIdRead(reader: "handler" | "callee"): void {
+    const extras = this.#open();
+    if (extras.idReader !== "callee") extras.idReader = reader;
   }
 
   /** The name of the turn's work, once it has been needed (`context/work.ts`). */
@@ -815,7 +820,7 @@ export class TurnExtras {
   askNumber = 0;
   askPath: AskPath | undefined = undefined;
   shortId: string | undefined = undefined;
-  hasReadId = false;
+  idReader: "handler" | "callee" | undefined = undefined;
   work: Work | undefined = undefined;
   occurrences: Map<string, number> | undefined = undefined;
   changingAskCount = 0;

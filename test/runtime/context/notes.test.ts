@@ -66,7 +66,12 @@ const opening = fc.record(
   plain,
 );
 const note = fc.record(
-  { added: script, opening: maybe(opening), hasEarlierIds: fc.boolean() },
+  {
+    added: script,
+    opening: maybe(opening),
+    hasEarlierIds: fc.boolean(),
+    salt: maybe(fc.double({ min: 0, max: 1, noNaN: true })),
+  },
   plain,
 );
 

@@ -73,3 +73,62 @@ test("a retry gets a new time if the call's input does not contain it", async (t
   await shop.retry("idempotency key");
   assert.deepEqual([times.length, new Set(times).size, new Set(callIds).size], [2, 2, 1]);
 });
+
+test("a call keeps its id although the retry first makes an undone call again", async (t) => {
+  const shop = await openShop(t, async (ctx) => {
+    const at = ctx.now();
+    await ctx.get(account, "stock").take();
+    try {
+      await ctx.get(gateway, "slow").hang(at);
+    } catch (error) {
+      await ctx.get(account, "stock").close(false);
+      throw error;
+    }
+  });
+  await shop.run("send");
+  await shop.cluster.advance(30_000);
+  assert.deepEqual([callIds.length, new Set(callIds).size], [3, 1]);
+});
+
+for (const caller of callers) {
+  test(`the retry of a ${caller} gets a new time if the callee has refused the old one`, async (t) => {
+    const times: number[] = [];
+    const shop = await openShop(t, (ctx) => {
+      times.push(ctx.now());
+      return ctx.get(account, "to").add(times.at(-1)!);
+    });
+    await shop.close("to");
+    await shop.run(caller);
+    await shop.close("to", false);
+    await shop.retry(caller);
+    assert.ok((await shop.entries("to"))[0]! > times[0]!);
+  });
+}
+
+test("an operator's retry of a timer without effects gets a new time", async (t) => {
+  const shop = await openShop(t, async (ctx) => {
+    await ctx.get(gateway, "g").charge(ctx.now());
+    if (callIds.length === 1) throw new Error("no mail");
+  });
+  await shop.run("timer");
+  await shop.retry("timer");
+  assert.deepEqual([callIds.length, new Set(callIds).size], [2, 2]);
+});
+
+test("a timer's id stays in a retry that gets past a call that had failed", async (t) => {
+  const ids: string[] = [];
+  const shop = await openShop(t, async (ctx) => {
+    ids.push(ctx.schedule("work", { inMs: 3_600_000 }));
+    await ctx
+      .get(account, "cache")
+      .add(1)
+      .catch(() => undefined);
+    await ctx.get(account, ids.at(-1)!).add(1);
+    if (ids.length === 1) throw new Error("no mail");
+  });
+  await shop.close("cache");
+  await shop.run("idempotency key");
+  await shop.close("cache", false);
+  await shop.retry("idempotency key");
+  assert.deepEqual([new Set(ids).size, await shop.entries(ids[0]!)], [1, [1]]);
+});

@@ -71,8 +71,8 @@ test("a callee's id and a timer's do not depend on how many queries came before"
     await ctx.get(account, "a").add(1);
   });
   await shop.close("a");
-  await shop.run("task");
-  await shop.retry("task");
+  await shop.run("idempotency key");
+  await shop.retry("idempotency key");
   assert.deepEqual([callIds.length, new Set(callIds).size], [2, 1]);
   assert.deepEqual([timerIds.length, new Set(timerIds).size], [2, 1]);
 });

@@ -10,7 +10,6 @@ const noLimits: DrawCounts = [Infinity, Infinity];
 export class Draws {
   /** How often the handler has read the time in this run. */
   readingCount = 0;
-  hasRandom = false;
   #randomCount = 0;
   /** The counts at which the values that the handler drew after a later outcome begin. */
   #limits: DrawCounts = noLimits;
@@ -31,6 +30,10 @@ export class Draws {
   constructor(earlier: Drawn) {
     this.#seed = earlier.seed;
     this.#stored = earlier.readings.slice();
+  }
+
+  get hasRandom(): boolean {
+    return (this.#random ?? this.#spare) !== undefined;
   }
 
   get counts(): DrawCounts {
@@ -78,27 +81,18 @@ export class Draws {
     return time;
   }
 
-  /**
-   * Returns the seed of the random values. That counts as a draw, but shifts none of them.
-   * @param source makes the seed, unless an earlier run has
-   */
-  seed(source: Random): RandomState {
+  /** @param source seeds the numbers, unless an earlier run has */
+  random(source: Random): number {
     if (this.#seed === undefined) {
       this.#seed = [wordOf(source), wordOf(source), wordOf(source), wordOf(source)];
       this.#isSeedNew = true;
     }
-    this.hasRandom = true;
-    return this.#seed;
-  }
-
-  random(source: Random): number {
-    const [a, b, c, d] = this.seed(source);
     if (this.#randomCount < this.#limits[1]) return this.#nextRandom();
+    const [a, b, c, d] = this.#seed;
     return (this.#spare ??= randomFrom([d, c, b, a]))();
   }
 
   #nextRandom(): number {
-    this.hasRandom = true;
     this.#randomCount += 1;
     return (this.#random ??= randomFrom(this.#seed!))();
   }

@@ -69,7 +69,8 @@ export function endFailedRun(
   if (!isKept && !isWorthClosing(journal, error)) return [];
   const opening = openingAfter(turn, journal, error);
   if (journal.opening.isUndoing && !opening.isUndoing && !journal.hasReturned) return opening;
-  const records = journal.close(isKept && !isTask(turn) ? forOperator(journal, opening) : opening);
+  const isForOperator = isParked(turn, error) && !isTask(turn);
+  const records = journal.close(isForOperator ? forOperator(journal, opening) : opening);
   return isKept ? [...records, ...recordsOfSend(turn, services, isAccident)] : records;
 }
 
@@ -91,9 +92,14 @@ function openingAfter(turn: Turn, journal: Journal, error: LatticeError): Openin
   return isInterrupted ? afterInterruption(journal) : afterFailure(journal, turn.hasRefused);
 }
 
+/** Whether nobody but an operator can run the work again. */
+function isParked({ request }: Turn, error: LatticeError): boolean {
+  return isFinal(error) && isUnattended(request);
+}
+
 /** Whether an operator's retry of failed work could repeat an effect. */
 function mustBeKept(turn: Turn, journal: Journal, error: LatticeError): boolean {
-  if (!isFinal(error) || !isUnattended(turn.request)) return false;
+  if (!isParked(turn, error)) return false;
   // A run that was lost may have had effects without a note, which this one has not got to.
   return journal.hasEffects || (!isDeliberate(error) && journal.isBehind && journal.mayHaveTwin);
 }

@@ -4,6 +4,7 @@
  */
 import { isCutShort, withDetails, type LatticeError } from "../../../model/error.ts";
 import type { EntityName } from "../../../model/ids.ts";
+import type { Random } from "../../../model/random.ts";
 import type { Clock } from "../../../platform/platform.ts";
 import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import type { AskEnd } from "../../turns/ports.ts";
@@ -120,6 +121,7 @@ export class Journal {
   /** The calls of a retry that came after a draw, and that do not stand from a failed run. */
   readonly #newCalls: Step[] = [];
   #fail: (() => void) | undefined = undefined;
+  #salt: number | undefined;
   #hasNews = false;
   #hasRaced = false;
   #tick = 0;
@@ -133,6 +135,7 @@ export class Journal {
     this.draws = new Draws(script);
     this.missing = retry && new MissingCalls(retry);
     this.hasEarlierIds = notes.some(({ hasEarlierIds }) => hasEarlierIds);
+    this.#salt = notes.findLast(({ salt }) => salt !== undefined)?.salt;
     this.hasOnlyDraws =
       !run.isUpgraded && script.steps.length === 0 && notes[0]?.opening === undefined;
     this.isBehind = !isComplete;
@@ -208,6 +211,12 @@ export class Journal {
   /** Makes the next call of a handler wait for a note. */
   needsNote(): void {
     this.#hasNews = true;
+  }
+
+  /** Returns a random number that all runs of this work share, retries included. */
+  salt(random: Random): number {
+    this.#hasNews ||= this.#salt === undefined;
+    return (this.#salt ??= random());
   }
 
   /** Is called when `ctx` makes an id, which depends on the order of the handler's work. */
@@ -351,12 +360,21 @@ export class Journal {
     this.#unsaved = [];
     this.#hasNews = false;
     const added = { steps, ...this.draws.takeNews() };
-    return this.storage.add({ added, opening: undefined, hasEarlierIds: this.hasEarlierIds });
+    return this.#store(added, undefined);
   }
 
   /** Returns the records that end this run, and tell the next how to begin. */
   close(opening: Opening): EndedCall[] {
-    return this.storage.add({ added: emptyScript, opening, hasEarlierIds: this.hasEarlierIds });
+    return this.#store(emptyScript, opening);
+  }
+
+  #store(added: Script, opening: Opening | undefined): EndedCall[] {
+    return this.storage.add({
+      added,
+      opening,
+      hasEarlierIds: this.hasEarlierIds,
+      salt: this.#salt,
+    });
   }
 }
 

@@ -18,24 +18,30 @@ export class MissingCalls {
   /** The missing calls by key and operation, and those that came after a draw by function and operation. */
   readonly #byTarget = new Map<string, Set<Step>>();
   readonly #drawnByHandler = new Map<string, Set<Step>>();
-  /**
-   * All binding calls that came after a draw and are not made yet, by key and operation. Those that only
-   * pin their draws are never missing, so they are found here by function and operation.
-   */
+  /** All standing calls that came after a draw and are not made yet, by key and operation. */
   readonly #drawnByTarget = new Map<string, Set<string>>();
   /** The missing calls that a draw may have chosen to make. */
   readonly #chosen = new Set<Step>();
+  /** The calls that only pin their draws and are not made yet, by function and operation. */
+  readonly #pinsByHandler = new Map<string, Set<string>>();
+  /** Those of them that a draw may have shaped. */
+  readonly #suspectPins = new Set<string>();
 
   constructor(retry: Retry) {
     this.#retry = retry;
     this.#tried = new Set(retry.tried);
-    this.#standing = new Set([...retry.expected, ...retry.others].filter(mayStand).map(idOfStep));
+    const standing = [...retry.expected, ...retry.others].filter(mayStand);
+    this.#standing = new Set(standing.map(idOfStep));
     for (const step of retry.expected) {
       this.#all.set(idOfStep(step), step);
       for (const set of this.#setsOf(step)) set.add(step);
     }
-    for (const step of [...retry.expected, ...retry.others].filter(followsDraw))
-      setIn(this.#drawnByTarget, (mayStand(step) ? targetOf : handlerOf)(step)).add(idOfStep(step));
+    for (const step of standing.filter(followsDraw))
+      setIn(this.#drawnByTarget, targetOf(step)).add(idOfStep(step));
+    for (const step of retry.others.filter((other) => !mayStand(other))) {
+      setIn(this.#pinsByHandler, handlerOf(step)).add(idOfStep(step));
+      if (this.#isSuspect(step)) this.#suspectPins.add(idOfStep(step));
+    }
   }
 
   get all(): Step[] {
@@ -48,7 +54,9 @@ export class MissingCalls {
 
   made(step: Step): void {
     const id = idOfStep(step);
-    for (const name of namesOf(step)) this.#drawnByTarget.get(name)?.delete(id);
+    this.#drawnByTarget.get(targetOf(step))?.delete(id);
+    this.#pinsByHandler.get(handlerOf(step))?.delete(id);
+    this.#suspectPins.delete(id);
     const expected = this.#all.get(id);
     if (expected === undefined) return;
     this.#all.delete(id);
@@ -67,8 +75,7 @@ export class MissingCalls {
   blamesDraws(request: Request | undefined): boolean {
     const { fallback, fallbackLevel } = this.#retry;
     if (fallback === undefined || fallbackLevel === 2) return false;
-    const names = request === undefined ? [] : namesOf(request);
-    if (names.some((name) => this.#drawnByTarget.get(name)?.size)) return true;
+    if (request !== undefined && this.#drawnByTarget.get(targetOf(request))?.size) return true;
     return fallbackLevel === 0 && this.#suspectsDraws(request);
   }
 
@@ -76,22 +83,22 @@ export class MissingCalls {
     if (request === undefined) return this.#chosen.size > 0;
     const handler = handlerOf(request);
     if ((this.#drawnByHandler.get(handler)?.size ?? 0) > 0) return true;
-    return this.#chosen.size > 0 && !this.#tried.has(handler);
+    if ((this.#pinsByHandler.get(handler)?.size ?? 0) > 0) return true;
+    return this.#chosen.size + this.#suspectPins.size > 0 && !this.#tried.has(handler);
   }
 
   #setsOf(step: Step): Set<Step>[] {
     const sets = [setIn(this.#byTarget, targetOf(step))];
     if (followsDraw(step)) sets.push(setIn(this.#drawnByHandler, handlerOf(step)));
-    // If no step explains the failure, the time may have caused it, and the call may only have logged that.
-    const { isExplained, mayNeedNewTime } = this.#retry;
-    const suspectsTime = step.readingCount > 0 && isExplained && !mayNeedNewTime;
-    if (step.hadRandom || suspectsTime) sets.push(this.#chosen);
+    if (this.#isSuspect(step)) sets.push(this.#chosen);
     return sets;
   }
-}
 
-function namesOf(request: Request): string[] {
-  return [targetOf(request), handlerOf(request)];
+  #isSuspect(step: Step): boolean {
+    // If no step explains the failure, the time may have caused it, and the call may only have logged that.
+    const { isExplained, mayNeedNewTime } = this.#retry;
+    return step.hadRandom || (step.readingCount > 0 && isExplained && !mayNeedNewTime);
+  }
 }
 
 function setIn<T>(sets: Map<string, Set<T>>, name: string): Set<T> {

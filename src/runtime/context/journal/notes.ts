@@ -27,14 +27,17 @@ export interface Note {
   readonly opening: Opening | undefined;
   /** Whether callees get the ids that version 0.7.0 gave them (`../earlier-ids.ts`). */
   readonly hasEarlierIds: boolean;
+  /** What makes the ids of timers and tasks unique under an idempotency key (`../drawing.ts`). */
+  readonly salt: number | undefined;
 }
 
 type Stored = readonly [seed: RandomState | null, readings: readonly number[], rest?: Uint8Array];
 
 const writer = new ByteWriter();
 
-export function encodeNote({ added, opening, hasEarlierIds }: Note): Uint8Array {
-  writeFlags(hasEarlierIds, opening !== undefined);
+export function encodeNote({ added, opening, hasEarlierIds, salt }: Note): Uint8Array {
+  writeFlags(hasEarlierIds, opening !== undefined, salt !== undefined);
+  if (salt !== undefined) writer.f64(salt);
   writeList(added.steps, writeStep);
   if (opening !== undefined) writeOpening(opening);
   const stored: Stored = [added.seed ?? null, added.readings, writer.take()];
@@ -45,11 +48,17 @@ export function decodeNote(bytes: Uint8Array): Note {
   const [seed, readings, rest] = decodeValue(bytes) as unknown as Stored;
   const drawn = { seed: seed ?? undefined, readings };
   if (rest === undefined)
-    return { added: { ...emptyScript, ...drawn }, opening: undefined, hasEarlierIds: true };
+    return {
+      added: { ...emptyScript, ...drawn },
+      opening: undefined,
+      hasEarlierIds: true,
+      salt: undefined,
+    };
   const from = new ByteReader(rest);
-  const [hasEarlierIds, hasOpening] = readFlags(from);
+  const [hasEarlierIds, hasOpening, hasSalt] = readFlags(from);
+  const salt = hasSalt ? from.f64() : undefined;
   const added = { steps: readList(from, readStep), ...drawn };
-  return { added, opening: hasOpening ? readOpening(from) : undefined, hasEarlierIds };
+  return { added, opening: hasOpening ? readOpening(from) : undefined, hasEarlierIds, salt };
 }
 
 function writeOpening({ script, retry, isComplete, isUndoing, stallCount }: Opening): void {

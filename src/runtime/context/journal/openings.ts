@@ -92,12 +92,12 @@ export function withOldDraws(journal: Journal): Opening {
   return { ...opening, script: fallbackLevel === 1 ? withoutAnswers(script) : script };
 }
 
-/** Drops the answers that changed nothing, apart from those of a poll that ended with an effect. */
+/** Drops the answers that changed nothing, apart from those of a poll that ended with a binding call. */
 function withoutAnswers(script: Script): Script {
-  const effects = script.steps.filter(mayStand);
+  const effects = script.steps.filter(isBinding);
   const endedAt = new Map(effects.map((step) => [targetOf(step), step.madeAt]));
   const isLive = (step: Step): boolean =>
-    step.effect === "none" && (endedAt.get(targetOf(step)) ?? 0) < step.madeAt;
+    step.effect === "none" && (endedAt.get(targetOf(step)) ?? 0) <= step.madeAt;
   const steps = script.steps.map((step) => (isLive(step) ? { ...step, answer: undefined } : step));
   return { ...script, steps };
 }
