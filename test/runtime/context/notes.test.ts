@@ -90,3 +90,13 @@ test("a note of 0.7.0 gives its draws", () => {
   const { added } = decodeNote(encodeValue([null, [1_000, 2]]));
   assert.deepEqual(added, { steps: [], seed: undefined, readings: [1_000, 2] });
 });
+
+test("a stored note of 0.8.0 gives its salt, and the call that pins its draws", () => {
+  const stored = "k8CSzQPoAcQnBAAAAAAAANA/AQgAAAlnYXRld2F5L2cGY2hhcmdlAWQBAQEBAgEA";
+  const { salt, added } = decodeNote(Buffer.from(stored, "base64"));
+  assert.equal(salt, 0.25);
+  assert.deepEqual(
+    added.steps.map(({ key, pinsDraws }) => [key, pinsDraws]),
+    [["gateway/g", true]],
+  );
+});
