@@ -146,11 +146,7 @@ export class ServedCall implements TurnRequest {
         return;
       case "failed": {
         const failure = failureOf(this.#call.id, outcome.error, this.#self);
-        const { hasRun = false, hadEffects = false, hasReadId = false } = outcome;
-        const progress =
-          (hasRun ? failureFlags.hasRun : 0) |
-          (hadEffects ? failureFlags.hadEffects : 0) |
-          (hasReadId ? readIdFlag : 0);
+        const progress = progressOf(outcome);
         this.#origin.answer(progress === 0 ? failure : { ...failure, progress });
         return;
       }
@@ -242,4 +238,13 @@ export function failureOf(
     data: error.data === undefined ? noBytes : encodeValue(error.data as Value),
     ...distinctReason(error),
   };
+}
+
+/** Returns the flags that tell a handler how far its failed call has got. */
+function progressOf(outcome: TurnOutcome & { readonly type: "failed" }): number {
+  return (
+    (outcome.hasRun === true ? failureFlags.hasRun : 0) |
+    (outcome.hadEffects === true ? failureFlags.hadEffects : 0) |
+    (outcome.hasReadId === true ? readIdFlag : 0)
+  );
 }
