@@ -27,8 +27,8 @@ export function drawRandom(turn: Turn, services: TurnServices): number {
 }
 
 /**
- * Makes an id from the identity of a turn's work, so that it needs no note. An idempotency key may name
- * new work once it is forgotten, so the ids of such work also depend on its journal's salt.
+ * Makes an id from the identity of a turn's work. An idempotency key may name new work once it is
+ * forgotten, so the ids of such work also depend on its journal's salt. Only that salt needs a note.
  * @param purpose tells ids apart whose order may differ between runs
  * @param isTaken whether the key uses an id already
  */
