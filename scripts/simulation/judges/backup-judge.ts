@@ -1,5 +1,5 @@
 /**
- * Restores a backup into a new cluster, days later and key by key. Then counts the money (C29), and
+ * Restores a backup into a new cluster, months later and key by key. Then counts the money (C29), and
  * judges the busy pairs of keys and the purses.
  */
 import { isActive, RestorePlan } from "../../../src/cli/state/restore-plan.ts";
@@ -7,6 +7,7 @@ import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { entryOf } from "../../../src/features/backup/lines/state-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { untoldSendMs } from "../../../src/runtime/turns/retention.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { timersWaiting, whyBusy } from "../../../src/testing/why-busy.ts";
 import { accountKeys, backedUpFunctions } from "../workload/backups.ts";
@@ -15,7 +16,8 @@ import { judgeFlow } from "./flow-judge.ts";
 import type { Violations } from "./invariants.ts";
 import { judgePurses, judgeReceipts } from "./transfer-judge.ts";
 
-const laterMs = 3 * 24 * 3_600_000;
+/** The restore happens this long after the backup, when the records of its sends would have expired. */
+const laterMs = 2 * untoldSendMs;
 /** So that the second pass finds the first one's records at a later watermark. */
 const betweenPassesMs = 20_000;
 const restLimitMs = 60_000;
