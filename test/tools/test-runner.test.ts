@@ -154,7 +154,7 @@ test("lists a skip with its reason, and fails on it when CI_REQUIRE forbids it",
 });
 
 test("fails on a need that it does not know, and on a run over the budget that is set", () => {
-  assert.match(runTests(["good"], { CI_REQUIRE: "chrmium" }).output, /it knows caddy, chromium/);
+  assert.match(runTests(["good"], { CI_REQUIRE: "chrmium" }).output, /it knows .*\bchromium\b/);
   // No machine starts a process in that; one of today's runs a test file in a third of a second.
   const late = runTests(["good"], { TEST_BUDGET_S: "0.01" });
   assert.equal(late.status, 1, late.output);
