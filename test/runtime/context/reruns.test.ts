@@ -93,6 +93,20 @@ test("an idempotency key that is used again gives new ids, also if the first tim
   assert.deepEqual([ids.length, new Set(ids).size], [3, 3]);
 });
 
+test("a timer's default id does not replace a timer that already has that id", async (t) => {
+  const ids: string[] = [];
+  const shop = await openShop(t, (ctx, input) => {
+    const id = input === 0 ? undefined : ids[0];
+    ids.push(ctx.schedule("work", { inMs: minuteMs, id }));
+    if (ids.length === 1) throw new Error("no mail");
+    return Promise.resolve();
+  });
+  await shop.run("task");
+  await shop.handle.work(1);
+  await shop.retry("task");
+  assert.deepEqual([ids.length, ids[1] === ids[0], ids[2] === ids[0]], [3, true, false]);
+});
+
 test("answers are not replayed for the sake of a call that turns out to be no effect", async (t) => {
   const shop = await openShop(
     t,
