@@ -29,7 +29,8 @@ const workerFlags = [
 ];
 /** V8's inlining slows down a worker's first seeds, and has paid for that after this many. */
 const inliningSeedsMin = 25;
-const hangMsDefault = 120_000;
+/** A failing seed may never come to rest, and then takes minutes on a busy machine without hanging. */
+const hangMsDefault = 600_000;
 /** Time is counted in ticks, so that none passes for it while this program is itself stopped. */
 const tickMs = 1_000;
 
