@@ -133,8 +133,8 @@ export const proof = clusterProof<Functions>(`${folder}/functions.ts`, {
   control: "a follower does not mark changed keys, so a takeover adopts outdated rows",
   fault: [
     "src/features/search/function-index.ts",
-    "index.changed(name);",
-    'if (index.side === "led") index.changed(name);',
+    "index?.changed(name) !== true",
+    'index?.side !== "led" || !index.changed(name)',
   ],
   nodeArgs: ["--accept-deploys"],
   run,
