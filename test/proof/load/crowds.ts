@@ -17,8 +17,8 @@ import { exactly, type Figure, type Proof, type ProofOptions, type Verdict } fro
 import { targets } from "../targets.ts";
 
 const functionsFile = "test/proof/support/polls/functions.ts";
-/** Of a call, on a busy machine. */
-const timeoutMs = { smoke: 10_000, full: 120_000 };
+/** A call's timeout must outlast its burst on a busy machine. The control's is short, because refused calls use it up. */
+const timeoutMs = { smokeControl: 10_000, proof: 120_000 };
 const smoke = { browsers: 300, atOnce: 1_000, keyed: 1_000, members: 20 };
 const memberAnswerLength = 8_192;
 /** A result may have 1 MiB, with the few bytes that say how long it is. */
@@ -28,7 +28,7 @@ type Handle = HandleOf<Functions, "poll">;
 
 async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verdict> {
   const size = isSmoke ? smoke : targets.crowds;
-  const metadata = { timeoutMs: isSmoke ? timeoutMs.smoke : timeoutMs.full };
+  const metadata = { timeoutMs: control && isSmoke ? timeoutMs.smokeControl : timeoutMs.proof };
   const plant = control ? smallMemory() : undefined;
   const options = { root: plant?.root };
   const node = await NodeProcess.start(["--port", "0", "--functions", functionsFile], options);
