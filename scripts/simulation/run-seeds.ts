@@ -13,7 +13,7 @@ export interface RunSeedsOptions<Outcome = SeedOutcome> {
   readonly isReadable?: boolean;
   /** Of another tree: that of a mutant. @default this tree's */
   readonly root?: string;
-  /** A process that tells nothing for so long hangs. @default 120,000 */
+  /** A seed that has not ended after this long counts as hung. @default 600,000 */
   readonly hangMs?: number;
   /** Return true to stop early. */
   ended(outcome: Outcome): boolean;
