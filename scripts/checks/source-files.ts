@@ -1,14 +1,11 @@
-/**
- * The files that people write: everything in these folders but what tools produce, and the record of
- * what was released, which nobody changes.
- */
+/** The files that people write: everything in these folders but what tools produce. */
 import { readdirSync } from "node:fs";
 import path from "node:path";
 
 export const repositoryRoot = path.resolve(import.meta.dirname, "../..");
 
 const folders = ["src", "test", "bench", "scripts", "examples"];
-const otherFolders = new Set(["node_modules", "dist", "coverage", "results", "released"]);
+const otherFolders = new Set(["node_modules", "dist", "coverage", "results"]);
 
 /** Paths from the root, with forward slashes, sorted. */
 export function sourceFiles(root: string, endings: readonly string[]): string[] {

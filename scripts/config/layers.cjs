@@ -182,7 +182,7 @@ module.exports = {
   ],
   options: {
     // The site's settings import tools that only `npm run site` installs.
-    exclude: { path: ["^test/released/", "^scripts/site/\\w+\\.js$"] },
+    exclude: { path: "^scripts/site/\\w+\\.js$" },
     doNotFollow: { path: ["node_modules", "^dist/"] },
     tsPreCompilationDeps: true,
     tsConfig: { fileName: path.resolve(__dirname, "../../tsconfig.json") },

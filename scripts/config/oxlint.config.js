@@ -139,8 +139,7 @@ export default {
   jsPlugins: ["./scripts/config/restricted-syntax.js"],
   options: { typeAware: true, denyWarnings: true, reportUnusedDisableDirectives: "error" },
   env: { builtin: true },
-  // `test/released` is a record, which is compiled and run as its readers would.
-  ignorePatterns: ["bench/results/", "docs/", "test/released/"],
+  ignorePatterns: ["bench/results/", "docs/"],
   categories: { correctness: "error" },
   rules: { ...javaScriptRules, ...typeScriptRules, ...sizes },
   overrides,

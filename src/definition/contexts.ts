@@ -12,7 +12,6 @@ import type { EventOf } from "./events.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { FunctionSearcher } from "./search.ts";
 import type { Live, Shape, View } from "./kinds.ts";
-import type { Omittable } from "./omittable.ts";
 import type { Sender } from "./calling/sender.ts";
 import type { TaskView } from "./task-view.ts";
 import type { CalendarOptions, PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
@@ -114,30 +113,15 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   ) => Promise<R>;
 }
 
-/**
- * Declares `ctx.schedule` as a method, whose stand-ins in tests need not know calendars. The last
- * signature is the one that `Parameters` and `bind` see.
- */
-export interface Scheduling {
-  schedule(handler: string, when: ScheduleOptions | CalendarOptions, input?: Value): string;
-  // eslint-disable-next-line @typescript-eslint/unified-signatures -- see above
-  schedule(handler: string, when: ScheduleOptions, input?: Value): string;
-}
-
-/** The part of a handler's context that cancels tasks. */
-export type TaskCancelling = Omittable<{
+/** The `ctx` of a handler whose function has the state `S`. */
+export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claiming {
+  /** The state to read and change. All changes of a run take effect together, or none does. */
+  readonly state: Live<S>;
   /**
    * Cancels a task and aborts its running steps, without undoing their effects. Returns whether the
    * task was in progress.
    */
   readonly cancelTask: (id: string) => boolean;
-}>;
-
-/** The `ctx` of a handler whose function has the state `S`. */
-export interface HandlerContext<S>
-  extends Omit<QueryContext<S>, "state">, Claiming, TaskCancelling {
-  /** The state to read and change. All changes of a run take effect together, or none does. */
-  readonly state: Live<S>;
   /**
    * An idempotency key that identifies this call to outside services: 32 hexadecimal digits. It
    * stays the same when the handler runs again after a crash, and differs between calls. It is
@@ -220,7 +204,11 @@ export interface HandlerContext<S>
    * });
    * ```
    */
-  readonly schedule: Scheduling["schedule"];
+  readonly schedule: (
+    handler: string,
+    when: ScheduleOptions | CalendarOptions,
+    input?: Value,
+  ) => string;
   /**
    * Runs a handler of this entity once, when the client that made this call has disconnected. It
    * sets a timer that waits while the client is connected to any node. The same handler and input

@@ -57,7 +57,6 @@ import type {
 } from "./mistakes.ts";
 import { checkFieldName, checkMemberName } from "./checks/names.ts";
 import type { StandardSchema } from "./checks/standard-schema.ts";
-import type { Omittable } from "./omittable.ts";
 import type { AnyIndex, Index, Indexable } from "./search.ts";
 import { checkShape } from "./checks/shape.ts";
 import {
@@ -273,11 +272,10 @@ type OperationChecks<H, Q, HC, QC> = {
  * The type of `defineFunction.with({ strict: true })`. Its functions do not compile if their state,
  * events, inputs or results contain something that is not a value, such as a `Date` or a `Map`.
  */
-export interface StrictDefineFunction extends Omittable<{
+export interface StrictDefineFunction {
   /** Returns a `defineFunction` that has further defaults, as `defineFunction.with` does. */
   with(defaults: FunctionDefaults & { readonly strict: false }): DefineFunction;
   with(defaults: FunctionDefaults): StrictDefineFunction;
-}> {
   /**
    * Not for calls. A definition with a mistake gets the result of the first signature, and this
    * result causes no further errors.
@@ -321,7 +319,7 @@ export interface StrictDefineFunction extends Omittable<{
 
 export const operationsMax = 256;
 
-/** The type of `defineFunction`. A wrapper of this type may leave out `with`. */
+/** The type of `defineFunction`. */
 export interface DefineFunction {
   /**
    * Defines any function. The compiler tries this signature last, because it is declared apart, and
@@ -359,7 +357,7 @@ export interface DefineFunction {
   ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
     PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
 }
-export interface DefineFunction extends Omittable<{
+export interface DefineFunction {
   /**
    * Returns a `defineFunction` that has other defaults for its options. A function can still set its
    * own, and one without state ignores those that are about state.
@@ -375,7 +373,6 @@ export interface DefineFunction extends Omittable<{
    */
   with(defaults: FunctionDefaults & { readonly strict: true }): StrictDefineFunction;
   with(defaults: FunctionDefaults): DefineFunction;
-}> {
   /**
    * Not for calls. A definition with a mistake gets the result of the first signature, and this
    * result causes no further errors.

@@ -4,7 +4,6 @@ import type { Plain } from "./kinds.ts";
 import type { Arguments } from "./calling/operation-types.ts";
 import { invalid, isRecord } from "./checks/options.ts";
 import type { StandardSchema } from "./checks/standard-schema.ts";
-import type { Omittable } from "./omittable.ts";
 import type { IfUntyped, Untyped } from "./untyped.ts";
 
 /** The `events` of a definition: the schema of each one's data, by name. */
@@ -106,13 +105,13 @@ export interface EventsOptions {
 }
 
 /** The member that `ctx` has when a function declares tasks and the events `E`. */
-export type TaskOutput<E> = Omittable<{
+export interface TaskOutput<E> {
   /**
    * Returns the committed events of a task, oldest first. In `onEnd`, that includes the output of a
    * task that was cancelled. A `gap` event comes first if the beginning is no longer kept.
    */
   readonly taskOutput: (id: string) => EventOf<{ events: EventTypes<unknown, E> }>[];
-}>;
+}
 
 /** One page of an entity's events, as a node returns it to a reader. */
 export interface EventPage {

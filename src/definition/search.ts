@@ -3,7 +3,6 @@ import type { Arguments, Result } from "./calling/operation-types.ts";
 import type { Watch } from "./calling/watch.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { View } from "./kinds.ts";
-import type { Omittable } from "./omittable.ts";
 import type { KeyResult, PageOptions, QueriesOf, QueryManyOptions, QueryName } from "./pages.ts";
 import type { Holders } from "./unique.ts";
 import type { Words } from "./words.ts";
@@ -201,7 +200,7 @@ export interface Total<G> {
 }
 
 /** The ways to read the matches of a search without a loop. Each call searches anew. */
-export type Collectable<V> = Omittable<{
+export interface Collectable<V> {
   /**
    * Reads only the first match, or resolves with `undefined` if there is none. Afterwards, the
    * search's `leftOut` tells of keys that could not be searched. Fails as a loop does.
@@ -212,7 +211,7 @@ export type Collectable<V> = Omittable<{
    * has a `leftOut`, which is not sent along if a function returns the array. Fails as a loop does.
    */
   toArray(): Promise<Match<V>[] & { readonly leftOut?: LeftOut }>;
-}>;
+}
 
 /** The lazy result of `find`. No request is sent until it is read or watched. */
 export interface Matches<V> extends AsyncIterable<Match<V>>, Collectable<V> {
@@ -258,7 +257,7 @@ type QueryManyArguments<Q> =
     : [input: Arguments<Q>[number], options?: QueryManyOptions];
 
 /** The pages of a search in a function with the indexed values `V` and the queries `Q`. */
-export type Paged<V, Q, I extends boolean = false> = Omittable<{
+export interface Paged<V, Q, I extends boolean = false> {
   /**
    * Reads up to `limit` matches, 100 by default, or the results of a query for them. A page ends
    * early at 1,024 items or 1 MiB. If the query fails for a match, the page fails with that error.
@@ -266,10 +265,10 @@ export type Paged<V, Q, I extends boolean = false> = Omittable<{
   page<K extends QueryName<Q, I> = never>(
     options?: PageOptions<K> & PageInput<Q[K]>,
   ): PendingPage<PageItem<Match<V>, Q, K>>;
-}>;
+}
 
 /** Reads many keys of the functions `F`. If `I` is true, internal queries can be used too. */
-export type ManyReader<F, I extends boolean> = Omittable<{
+export interface ManyReader<F, I extends boolean> {
   /**
    * Runs a query on each of the keys, with one request for each node, and returns the results in
    * the order of the keys. Fails with the error of the first key for which the query fails.
@@ -280,7 +279,7 @@ export type ManyReader<F, I extends boolean> = Omittable<{
     query: K,
     ...rest: QueryManyArguments<QueriesOf<F[N]>[K]>
   ): Promise<Result<QueriesOf<F[N]>[K]>[]>;
-}>;
+}
 
 /** The lazy result of `total`. No request is sent until it is awaited or watched. */
 export interface PendingTotal<G> extends Pick<Promise<Total<G>>, "then" | "catch" | "finally"> {
@@ -336,7 +335,7 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
  * Searches that work like a client's, but take a function's definition, need no grant, and cannot
  * be watched. They do not see the changes of the running handler, and wait for no key's lock.
  */
-export type FunctionSearcher = Omittable<{
+export interface FunctionSearcher {
   /** Finds the keys whose indexed values meet all conditions. Fails as `client.find` does. */
   readonly find: <F extends AnyFunction>(
     target: F,
@@ -355,7 +354,7 @@ export type FunctionSearcher = Omittable<{
     query: K,
     ...rest: QueryManyArguments<F["queries"][K]>
   ) => Promise<Result<F["queries"][K]>[]>;
-}>;
+}
 
 /** The lazy result of `ctx.find`, for a function with the indexed values `V` and the queries `Q`. */
 export interface FunctionMatches<V, Q> extends Omit<Matches<V>, "watch"> {

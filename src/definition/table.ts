@@ -1,5 +1,4 @@
 /** The types through which handlers and queries use a `crdt.table()`. */
-import type { Omittable } from "./omittable.ts";
 
 /**
  * The key of a row: a string, a finite number, or an array of up to eight of these, in at most 512
@@ -55,17 +54,8 @@ export type RowPage<V, K = RowKey> = {
   readonly cursor?: string;
 };
 
-/** The member that reads a table with cursors, as a search is read. */
-export interface PagedRows<V, K = RowKey> {
-  /**
-   * Returns the rows of a range that follow `cursor`. A page ends early at 512 KiB.
-   * @throws LatticeError `invalid_argument` for a malformed cursor
-   */
-  page(range?: RowRange<K> & { readonly cursor?: string | null | undefined }): RowPage<V, K>;
-}
-
 /** A table as queries see it. Its methods throw `invalid_argument` for an invalid row key. */
-export interface TableView<V, K = RowKey> extends Omittable<PagedRows<V, K>> {
+export interface TableView<V, K = RowKey> {
   get(key: Readonly<K>): V | undefined;
   has(key: Readonly<K>): boolean;
   /**
@@ -74,6 +64,11 @@ export interface TableView<V, K = RowKey> extends Omittable<PagedRows<V, K>> {
    * @throws LatticeError `too_large` if the rows take more than 8 MiB
    */
   range(range?: RowRange<K>): [key: K, value: V][];
+  /**
+   * Returns the rows of a range that follow `cursor`. A page ends early at 512 KiB.
+   * @throws LatticeError `invalid_argument` for a malformed cursor
+   */
+  page(range?: RowRange<K> & { readonly cursor?: string | null | undefined }): RowPage<V, K>;
   /** Counts the rows that meet the conditions, without reading them. */
   count(conditions?: RowConditions<K>): number;
   /** The number of rows. */

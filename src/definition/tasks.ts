@@ -7,7 +7,6 @@ import { invalid } from "./checks/options.ts";
 import type { Fail, Log } from "./contexts.ts";
 import type { Emitter, EventSchemas } from "./events.ts";
 import type { FunctionSearcher } from "./search.ts";
-import type { Omittable } from "./omittable.ts";
 import type { FailedTaskView, TaskError } from "./task-view.ts";
 import { isTransaction, misplaced } from "./transaction.ts";
 
@@ -62,7 +61,7 @@ export interface TaskContext<E = EventSchemas, K extends string = string> extend
   ): Promise<R>;
 }
 
-/** The core of a `TaskContext`. It gains no members, so tests can build one by hand. */
+/** The part of a `TaskContext` that does not depend on the names of its function's handlers. */
 export interface Task<E = EventSchemas> {
   /** The task's id, as returned by `ctx.start`. */
   readonly id: string;
@@ -213,29 +212,28 @@ export interface TaskStarter<T> {
 }
 
 /** What the `ctx` of a query or handler knows of failed tasks. */
-export type FailedTaskReader = Omittable<{
+export interface FailedTaskReader {
   /** Returns this entity's tasks that have failed within the last week, the oldest failure first. */
   readonly failedTasks: () => readonly FailedTaskView[];
-}>;
+}
 
 /** What the `ctx` of a handler can do with failed tasks, if its function has tasks. */
-export type FailedTaskControls = FailedTaskReader &
-  Omittable<{
-    /**
-     * Resumes the last failed task with this id from the step that failed. Its `onEnd` runs again
-     * when it ends. Returns `false` if there is none, or if a task with this id has not ended.
-     * From its second retry on, the task backs off, for at most a minute after its failure.
-     * @throws LatticeError `failed_precondition` if the task has a `warning` and `force` is not set;
-     *   `overloaded` if the key has too many tasks; `unavailable` without a majority
-     */
-    readonly retryTask: (id: string, options?: { readonly force?: boolean }) => boolean;
-    /**
-     * Deletes the last failed task with this id, so that it cannot be retried. Returns whether there
-     * was one.
-     * @throws LatticeError `unavailable` without a majority
-     */
-    readonly discardTask: (id: string) => boolean;
-  }>;
+export interface FailedTaskControls extends FailedTaskReader {
+  /**
+   * Resumes the last failed task with this id from the step that failed. Its `onEnd` runs again
+   * when it ends. Returns `false` if there is none, or if a task with this id has not ended.
+   * From its second retry on, the task backs off, for at most a minute after its failure.
+   * @throws LatticeError `failed_precondition` if the task has a `warning` and `force` is not set;
+   *   `overloaded` if the key has too many tasks; `unavailable` without a majority
+   */
+  readonly retryTask: (id: string, options?: { readonly force?: boolean }) => boolean;
+  /**
+   * Deletes the last failed task with this id, so that it cannot be retried. Returns whether there
+   * was one.
+   * @throws LatticeError `unavailable` without a majority
+   */
+  readonly discardTask: (id: string) => boolean;
+}
 
 /** What `ctx.start` takes after the name of the task `F`. */
 export type StartArguments<F> =

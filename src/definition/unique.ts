@@ -1,12 +1,11 @@
 /** Types for unique values, which at most one key of a function holds at a time. */
 import type { AnyFunction } from "./function-definition.ts";
-import type { Omittable } from "./omittable.ts";
 
 /** A value that a key can claim. Values are compared exactly: `"Ann"` is not `"ann"`, nor `"7"` 7. */
 export type UniqueValue = string | number;
 
 /** The part of a handler's context that claims unique values. */
-export type Claiming = Omittable<{
+export interface Claiming {
   /**
    * Makes `value` this key's unique value under `name`, and frees the one that it had. An array
    * claims several values, and `null` none. The claim is committed with the handler's other
@@ -19,10 +18,10 @@ export type Claiming = Omittable<{
     name: string,
     value: UniqueValue | readonly UniqueValue[] | null,
   ): Promise<void>;
-}>;
+}
 
 /** The part of a context that looks up unique values. */
-export type ContextHolders = Omittable<{
+export interface ContextHolders {
   /**
    * Returns the key that has committed a claim of `value` under `name`, if any.
    * @throws LatticeError `unavailable` without a majority
@@ -33,7 +32,7 @@ export type ContextHolders = Omittable<{
     name: string,
     value: UniqueValue,
   ): Promise<string | undefined>;
-}>;
+}
 
 export interface HolderOptions {
   /** Ignores a holder whose key does not begin with this. @default "" */
@@ -45,7 +44,7 @@ export interface HolderOptions {
 }
 
 /** The part of a client or node that looks up unique values. */
-export type Holders<F> = Omittable<{
+export interface Holders<F> {
   /**
    * Returns the key that holds `value` under `name`, if any: `holderOf("user", "email", address)`.
    * @throws LatticeError `unavailable` without a majority; `permission_denied` without the `list`
@@ -58,4 +57,4 @@ export type Holders<F> = Omittable<{
     value: UniqueValue,
     options?: HolderOptions,
   ): Promise<string | undefined>;
-}>;
+}

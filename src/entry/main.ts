@@ -29,10 +29,8 @@ export type {
   Log,
   QueryContext,
   RefusalCode,
-  Scheduling,
   StatelessContext,
   StatelessQueryContext,
-  TaskCancelling,
   Trace,
   Transacted,
 } from "../definition/contexts.ts";
@@ -129,7 +127,6 @@ export type {
   RowConditions,
   RowKey,
   RowPage,
-  PagedRows,
   RowRange,
   Table,
   TableView,
@@ -177,7 +174,6 @@ export type {
 } from "../definition/search.ts";
 export type { Words } from "../definition/words.ts";
 export type { IfUntyped, Untyped } from "../definition/untyped.ts";
-export type { Omittable } from "../definition/omittable.ts";
 export type {
   KeyResult,
   PageOptions,
@@ -193,7 +189,7 @@ export type {
   UniqueValue,
 } from "../definition/unique.ts";
 export type { Sender } from "../definition/calling/sender.ts";
-export type { Watch, WatchMembers, WatchRequest } from "../definition/calling/watch.ts";
+export type { Watch, WatchRequest } from "../definition/calling/watch.ts";
 export type {
   SchemaIssue,
   SchemaResult,

@@ -23,8 +23,8 @@ export function isBroken(root: string, { target, anchor }: Link): boolean {
   return !existsSync(file) || (anchor !== undefined && !anchorsIn(file).has(anchor));
 }
 
-/** The explicit anchors of a page, and those that GitHub derives from its headings. */
-export function anchorsIn(file: string): Set<string> {
+/** The anchors that GitHub derives from a page's headings. */
+function anchorsIn(file: string): Set<string> {
   const text = readProse(file);
   const anchors = new Set<string>();
   for (const heading of text.match(/(?<=^#+ ).*/gm) ?? []) {
@@ -36,7 +36,6 @@ export function anchorsIn(file: string): Set<string> {
     for (let repeat = 1; anchors.has(anchor); repeat++) anchor = `${slug}-${repeat}`;
     anchors.add(anchor);
   }
-  for (const id of text.match(/(?<=<a id=")[^"]+/g) ?? []) anchors.add(id);
   return anchors;
 }
 

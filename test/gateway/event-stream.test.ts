@@ -33,7 +33,11 @@ function makeWatches() {
       return { done: step.done ?? false, value: (step.value as unknown[] | undefined)?.[0] };
     };
     const values = { next, return: () => changes.return!() };
-    return { [Symbol.asyncIterator]: () => values, sync: () => Promise.resolve(true) };
+    return {
+      [Symbol.asyncIterator]: () => values,
+      sync: () => Promise.resolve(true),
+      request: {} as never,
+    };
   }
   const watches = new SharedWatches(eventOf);
   return {

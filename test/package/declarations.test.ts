@@ -28,10 +28,10 @@ test("every type that a public type needs is exported, or can be spelled out", (
 
   const main = path.join(installed, "dist/entry/main.d.ts");
   const text = readFileSync(main, "utf8");
-  writeFileSync(main, text.replace("{ Omittable }", "{}"));
+  writeFileSync(main, text.replace("IfUntyped, Untyped", "Untyped"));
   const found = unnamedTypes(installed);
   writeFileSync(main, text);
-  assert.match(found.join("\n"), /^main\.d\.ts: \w+ needs Omittable$/m);
+  assert.match(found.join("\n"), /^main\.d\.ts: \w+ needs IfUntyped$/m);
 });
 
 for (const names of [

@@ -7,7 +7,6 @@ import {
   event,
   handler,
   type AnyFunction,
-  type FunctionOptions,
   type Handle,
   type HandlerContext,
   type QueryContext,
@@ -79,14 +78,6 @@ export const narrowing = [
     return id;
   },
 ];
-
-// A wrapper may have the type of `defineFunction` without its `with`.
-export const wrapper: typeof defineFunction = (parts: object) =>
-  defineFunction(parts as never) as never;
-export const wrapperWithDefaults: typeof defineFunction = Object.assign(
-  (parts: object) => defineFunction(parts as never) as never,
-  { with: (options: FunctionOptions) => defineFunction.with(options) },
-);
 
 // Programs use the type of `defineFunction` to name any definition, and any handle.
 declare const returned: ReturnType<typeof defineFunction>;

@@ -1,12 +1,8 @@
 /** What `watch()` returns, for a key, a query or a search. */
-import type { Omittable } from "../omittable.ts";
 import type { CallOptions } from "./call-options.ts";
 
 /** The successive values of something watched. Each loop over them has its own subscription. */
-export interface Watch<T> extends AsyncIterable<T>, Omittable<WatchMembers> {}
-
-/** What every real watch has. A stand-in for one in a test may be a plain async iterable. */
-export interface WatchMembers {
+export interface Watch<T> extends AsyncIterable<T> {
   /** What is watched. A client's watches with equal requests yield the same values. */
   readonly request: WatchRequest;
   /**
