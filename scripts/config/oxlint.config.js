@@ -89,8 +89,12 @@ const overrides = [
   },
   {
     // A simulated run depends on its seed alone. What runs it watches for hangs by the real time.
-    files: ["scripts/simulation/**"],
-    excludeFiles: ["scripts/simulation/run-seeds.ts", "scripts/simulation/seed-worker.ts"],
+    files: ["test/simulation/**"],
+    excludeFiles: [
+      "test/simulation/{run,run-seeds,seed-worker}.ts",
+      "test/simulation/{mutation,programs}/**",
+      "**/*.test.ts",
+    ],
     rules: chanceBans,
   },
   {

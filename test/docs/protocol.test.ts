@@ -43,7 +43,7 @@ test("citations are read in every form that comments have", () => {
 });
 
 test("every rule that is cited stands in the specification", () => {
-  const places = ["src/", "scripts/simulation/", "test/model-checking/", "test/replication/"];
+  const places = ["src/", "test/simulation/", "test/model-checking/", "test/replication/"];
   const files = sourceFiles(repositoryRoot, [".ts", ".md"]).filter((file) =>
     places.some((place) => file.startsWith(place)),
   );
@@ -55,9 +55,9 @@ test("every rule that is cited stands in the specification", () => {
 
 test("every mutant of a rule is named there, and every name is one", () => {
   const patches = new Map(
-    readdirSync(path.join(repositoryRoot, "scripts/mutants")).map((file) => [
+    readdirSync(path.join(repositoryRoot, "test/simulation/mutants")).map((file) => [
       path.basename(file, ".patch"),
-      read(`scripts/mutants/${file}`).split(/^--- /m)[0]!,
+      read(`test/simulation/mutants/${file}`).split(/^--- /m)[0]!,
     ]),
   );
   for (const [name, text] of patches) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MutantCompiler } from "../../scripts/mutation/mutant-compiler.ts";
+import { MutantCompiler } from "./mutation/mutant-compiler.ts";
 
 const compiler = new MutantCompiler();
 

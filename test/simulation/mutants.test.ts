@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { mutatedFiles, readMutant } from "../../scripts/mutation/apply-mutant.ts";
+import { mutatedFiles, readMutant } from "./mutation/apply-mutant.ts";
 
-const folder = path.join(import.meta.dirname, "../../scripts/mutants");
+const folder = path.join(import.meta.dirname, "mutants");
 
 test("every mutant applies to the source as it is", () => {
   const files = readdirSync(folder);

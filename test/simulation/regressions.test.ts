@@ -1,8 +1,8 @@
 /** Faults that the simulator found once, as the shortest stories that show them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stockFunctions, valuesOf } from "../../scripts/simulation/workload/stock-functions.ts";
-import { StockReleases } from "../../scripts/simulation/workload/stock-releases.ts";
+import { stockFunctions, valuesOf } from "./workload/stock-functions.ts";
+import { StockReleases } from "./workload/stock-releases.ts";
 import { crdt, defineFunction, LatticeError } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { nodeOf } from "../../src/model/ids.ts";

@@ -3,8 +3,8 @@ import { availableParallelism } from "node:os";
 import { test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
-import { runSeeds } from "../../scripts/simulation/run-seeds.ts";
-import { Totals } from "../../scripts/simulation/totals.ts";
+import { runSeeds } from "./run-seeds.ts";
+import { Totals } from "./totals.ts";
 import { isThorough } from "../support/is-thorough.ts";
 import { runProgram } from "../support/run-program.ts";
 
@@ -49,7 +49,7 @@ test("nearly all seeds count, and many of them leave nothing unexercised", () =>
 });
 
 test("a seed is replayed message by message in another process", async () => {
-  const [script = ""] = await bundle(["scripts/simulate.ts"]);
+  const [script = ""] = await bundle(["test/simulation/run.ts"]);
   const options = { cwd: repositoryRoot };
   const { code, output } = await runProgram(process.execPath, [script, "--seed", "1"], options);
   assert.equal(code, 0, output);

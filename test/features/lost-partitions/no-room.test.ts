@@ -1,7 +1,7 @@
 /** Recoveries that find more doubtful sends and events than a key can keep as failed sends. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { committedEntity } from "../../../scripts/simulation/judges/committed-entity.ts";
+import { committedEntity } from "../../simulation/judges/committed-entity.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
 import { Feed } from "../../../src/state/envelope/feed.ts";

@@ -1,6 +1,6 @@
 /** Rooms that emit events, on a site that loses partitions. Ledgers are named by them, and fans follow them. */
 import type { TestContext } from "node:test";
-import { committedEntity } from "../../../scripts/simulation/judges/committed-entity.ts";
+import { committedEntity } from "../../simulation/judges/committed-entity.ts";
 import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
 import { relayFunction, relayOperation, tables } from "../../../src/features/events/messages.ts";
 import { Delivery } from "../../../src/runtime/outbox/delivery.ts";

@@ -2,10 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, internal, type Functions, type HandlerContext } from "latticework";
-import {
-  orderState,
-  shopFunctions,
-} from "../../../scripts/simulation/workload/deploy-functions.ts";
+import { orderState, shopFunctions } from "../../simulation/workload/deploy-functions.ts";
 import { plainOf } from "../../../src/state/plain.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 

@@ -30,7 +30,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
   try {
     if (plant !== undefined) leaveOnlyHarmless(plant.root);
     const root = plant?.root ?? repositoryRoot;
-    const all = readdirSync(path.join(root, "scripts/mutants")).length;
+    const all = readdirSync(path.join(root, "test/simulation/mutants")).length;
     const words = smoke
       ? [...(control ? [] : [smokeMutant]), ...smokeArgs, control ? "2" : "300"]
       : control
@@ -38,7 +38,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
         : [];
     const wanted = smoke || control ? 1 : all;
     say(`planting ${wanted} of ${all} mutants`);
-    const [script = ""] = await bundle(["scripts/mutants.ts"], root);
+    const [script = ""] = await bundle(["test/simulation/mutation/run.ts"], root);
     const { code, output } = await runProgram(process.execPath, [script, ...words], {
       cwd: root,
       timeoutMs,
@@ -63,7 +63,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
 }
 
 function leaveOnlyHarmless(root: string): void {
-  const folder = path.join(root, "scripts/mutants");
+  const folder = path.join(root, "test/simulation/mutants");
   rmSync(folder, { recursive: true });
   mkdirSync(folder);
   writeFileSync(path.join(folder, "harmless.patch"), harmless);

@@ -2,11 +2,11 @@
  * `simulation`: thousands of seeded runs of whole clusters on virtual time find nothing, and met every
  * fault, mechanism and invariant that the build has. The judge is `npm run simulate` itself.
  *
- * Control: `scripts/mutants/counters-add-twice.patch`, planted in a checkout of its own:
+ * Control: `test/simulation/mutants/counters-add-twice.patch`, planted in a checkout of its own:
  * every call seems to take effect twice.
  */
 import path from "node:path";
-import { applyMutant, readMutant } from "../../../scripts/mutation/apply-mutant.ts";
+import { applyMutant, readMutant } from "../../simulation/mutation/apply-mutant.ts";
 import { repositoryRoot } from "../../../scripts/checks/source-files.ts";
 import { bundle } from "../../../scripts/programs/bundle.ts";
 import { Plant } from "../../support/plant.ts";
@@ -34,7 +34,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     say(`simulating ${seeds} seeds`);
     const words = ["--seeds", String(seeds), ...(smoke ? ["--workers", "1"] : [])];
     const cwd = plant?.root ?? repositoryRoot;
-    const [script = ""] = await bundle(["scripts/simulate.ts"], cwd);
+    const [script = ""] = await bundle(["test/simulation/run.ts"], cwd);
     const { code, output } = await runProgram(process.execPath, [script, ...words], {
       cwd,
       timeoutMs,
@@ -46,7 +46,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
 }
 
 function fileOf(name: string): string {
-  return path.join(repositoryRoot, "scripts/mutants", `${name}.patch`);
+  return path.join(repositoryRoot, "test/simulation/mutants", `${name}.patch`);
 }
 
 function judge(code: number, output: string, seeds: number): Verdict {

@@ -1,9 +1,9 @@
 /** Controls of L2: calls that ask each other, answered and not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judgeCrossingAsk } from "../../../scripts/simulation/workload/crossing-asks.ts";
-import type { Answer, CallRecord } from "../../../scripts/simulation/history.ts";
-import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
+import { judgeCrossingAsk } from "../workload/crossing-asks.ts";
+import type { Answer, CallRecord } from "../history.ts";
+import { Violations } from "./invariants.ts";
 
 const call: CallRecord = {
   id: "c1",

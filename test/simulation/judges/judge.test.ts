@@ -1,10 +1,10 @@
 /** The judge's own controls: histories known to be good, and known to be bad in one way each. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CallRecord, History } from "../../../scripts/simulation/history.ts";
-import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
-import { judge } from "../../../scripts/simulation/judges/judge.ts";
-import type { Look } from "../../../scripts/simulation/workload/simulated-functions.ts";
+import type { CallRecord, History } from "../history.ts";
+import { Violations } from "./invariants.ts";
+import { judge } from "./judge.ts";
+import type { Look } from "../workload/simulated-functions.ts";
 
 const call: CallRecord = {
   id: "1",

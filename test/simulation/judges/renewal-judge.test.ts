@@ -1,8 +1,8 @@
 /** Controls of C39, C40, L3 and L4: renewals that went right, and each way of going wrong. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
-import { judgeEntries, judgeWaits } from "../../../scripts/simulation/judges/renewal-judge.ts";
+import { Violations } from "./invariants.ts";
+import { judgeEntries, judgeWaits } from "./renewal-judge.ts";
 
 const plan = { id: "r1", trigger: "timer", runCount: 1, account: "ann", path: ["front"] };
 const once = { "r1 0 5": 1 };

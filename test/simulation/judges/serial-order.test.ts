@@ -1,7 +1,7 @@
 /** The judge of strict serializability finds each classic anomaly, and accepts its harmless twin. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { anomalyIn, type Transfer } from "../../../scripts/simulation/judges/serial-order.ts";
+import { anomalyIn, type Transfer } from "./serial-order.ts";
 
 /** Calls overlap in time unless `from` says otherwise. */
 function call(id: string, reads: Record<string, string> = {}, from = 0): Transfer {

@@ -1,9 +1,9 @@
 /** Controls of L5 and M4: clusters that are known to cope with a fault, and clusters that cannot. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { HalfFault } from "../../../scripts/simulation/faults/half-faults.ts";
-import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
-import { probedFunctions, ServiceWatch } from "../../../scripts/simulation/judges/service-watch.ts";
+import type { HalfFault } from "../faults/half-faults.ts";
+import { Violations } from "./invariants.ts";
+import { probedFunctions, ServiceWatch } from "./service-watch.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const nodes = ["n1", "n2", "n3"];

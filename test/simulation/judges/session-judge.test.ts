@@ -1,9 +1,9 @@
 /** Controls of C14 to C17: histories of sessions known to be good, and bad in one way each. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CallRecord, History } from "../../../scripts/simulation/history.ts";
-import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
-import { judgeSessions } from "../../../scripts/simulation/judges/session-judge.ts";
+import type { CallRecord, History } from "../history.ts";
+import { Violations } from "./invariants.ts";
+import { judgeSessions } from "./session-judge.ts";
 
 let lastId = 0;
 

@@ -1,8 +1,8 @@
 /** Controls of B3. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
-import { StormWatch } from "../../../scripts/simulation/judges/storm-watch.ts";
+import { Violations } from "./invariants.ts";
+import { StormWatch } from "./storm-watch.ts";
 
 test("a busy cluster is no storm, one that never stops is", () => {
   const violations = new Violations();

@@ -1,10 +1,10 @@
 /** Controls of M3: verdicts known to be wrong, and verdicts that faults excuse. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FaultLedger } from "../../../scripts/simulation/faults/fault-ledger.ts";
-import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
-import { simulatedFunctions } from "../../../scripts/simulation/workload/simulated-functions.ts";
-import { VerdictWatch } from "../../../scripts/simulation/judges/verdict-watch.ts";
+import { FaultLedger } from "../faults/fault-ledger.ts";
+import { Violations } from "./invariants.ts";
+import { simulatedFunctions } from "../workload/simulated-functions.ts";
+import { VerdictWatch } from "./verdict-watch.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 interface Court {

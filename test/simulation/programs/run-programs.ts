@@ -1,5 +1,5 @@
 /** Runs the generated programs of several seeds, in processes of their own. */
-import { runInWorkers } from "../../../scripts/simulation/run-seeds.ts";
+import { runInWorkers } from "../run-seeds.ts";
 import type { Violation } from "./judge.ts";
 
 export interface ProgramOutcome {

@@ -1,7 +1,7 @@
 /** Runs the programs of seeds for `run-programs.ts`. Its arguments are the options `build` and `story`. */
 import path from "node:path";
 import { pathToFileURL } from "node:url";
-import type { SeedRequest } from "../../../scripts/simulation/seed-outcome.ts";
+import type { SeedRequest } from "../seed-outcome.ts";
 import { programOf } from "./generate.ts";
 import { judge, type Violation } from "./judge.ts";
 import type { Program } from "./program.ts";

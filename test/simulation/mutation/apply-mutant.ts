@@ -5,7 +5,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { repositoryRoot } from "../checks/source-files.ts";
+import { repositoryRoot } from "../../../scripts/checks/source-files.ts";
 
 export interface Mutant {
   readonly name: string;

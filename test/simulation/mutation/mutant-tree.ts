@@ -2,14 +2,14 @@
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { repositoryRoot } from "../checks/source-files.ts";
+import { repositoryRoot } from "../../../scripts/checks/source-files.ts";
 import { applyMutant, type Mutant } from "./apply-mutant.ts";
 
 export interface MutantTree extends Disposable {
   readonly root: string;
 }
 
-const copied = ["src", "scripts/simulation", "package.json", "tsconfig.json"];
+const copied = ["src", "test/simulation", "package.json", "tsconfig.json"];
 
 /** @throws Error when the mutant does not apply */
 export function plantMutant(mutant: Mutant): MutantTree {

@@ -3,9 +3,9 @@
  * not count: a mistake in production would not be so kind as to announce itself. Neither does a
  * seed on which the unchanged source fails alike.
  */
-import type { InvariantName } from "../simulation/judges/invariants.ts";
-import { runSeeds, SeedProcessError } from "../simulation/run-seeds.ts";
-import type { SeedOutcome } from "../simulation/seed-outcome.ts";
+import type { InvariantName } from "../judges/invariants.ts";
+import { runSeeds, SeedProcessError } from "../run-seeds.ts";
+import type { SeedOutcome } from "../seed-outcome.ts";
 
 export interface Catch {
   readonly seed: number;

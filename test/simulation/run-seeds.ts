@@ -1,7 +1,7 @@
 /** Runs seeds in several processes, in any order, and tells of each as it ends. */
 import { fork, type ChildProcess } from "node:child_process";
-import { repositoryRoot } from "../checks/source-files.ts";
-import { bundle } from "../programs/bundle.ts";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { bundle } from "../../scripts/programs/bundle.ts";
 import type { SeedOutcome, SeedRequest } from "./seed-outcome.ts";
 
 export interface RunSeedsOptions<Outcome = SeedOutcome> {
@@ -36,7 +36,7 @@ const tickMs = 1_000;
 
 /** Resolves when all are done. @throws SeedProcessError that names the seed */
 export function runSeeds(options: RunSeedsOptions): Promise<void> {
-  return runInWorkers("scripts/simulation/seed-worker.ts", [], options);
+  return runInWorkers("test/simulation/seed-worker.ts", [], options);
 }
 
 /** Like `runSeeds`, for any program that answers each `SeedRequest` with an outcome. */

@@ -2,7 +2,7 @@
  * Chooses the seeds on which a mutant is hunted. Each seed has only some of the workloads and faults,
  * so a mistake in one feature cannot show on most of them.
  */
-import { scenarioOf, type Scenario } from "../simulation/scenario.ts";
+import { scenarioOf, type Scenario } from "../scenario.ts";
 
 type Need = readonly [isMet: (scenario: Scenario) => boolean, mutants: RegExp];
 

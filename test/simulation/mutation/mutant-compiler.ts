@@ -4,7 +4,7 @@
  */
 import path from "node:path";
 import ts from "typescript";
-import { repositoryRoot } from "../checks/source-files.ts";
+import { repositoryRoot } from "../../../scripts/checks/source-files.ts";
 import { mutatedFiles, type Mutant } from "./apply-mutant.ts";
 
 export class MutantCompiler {

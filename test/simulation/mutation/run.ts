@@ -1,5 +1,5 @@
 /**
- * `npm run mutants` plants each mistake of `scripts/mutants/` into a copy of the source and simulates
+ * `npm run mutants` plants each mistake of `test/simulation/mutants/` into a copy of the source and simulates
  * until a named invariant fails. Tests the tests: a simulator that does not see these would not see
  * others. Copies live in the folder for temporary files.
  */
@@ -7,15 +7,15 @@ import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { readMutant, type Mutant } from "./mutation/apply-mutant.ts";
-import { hunt, type Catch } from "./mutation/hunt.ts";
-import { lastCatches, recordCatch } from "./mutation/last-catches.ts";
-import { MutantCompiler } from "./mutation/mutant-compiler.ts";
-import { plantMutant } from "./mutation/mutant-tree.ts";
-import { tableOf, type Row } from "./mutation/mutant-table.ts";
-import { cheapestFirst, seedsFor } from "./mutation/suited-seeds.ts";
+import { readMutant, type Mutant } from "./apply-mutant.ts";
+import { hunt, type Catch } from "./hunt.ts";
+import { lastCatches, recordCatch } from "./last-catches.ts";
+import { MutantCompiler } from "./mutant-compiler.ts";
+import { plantMutant } from "./mutant-tree.ts";
+import { tableOf, type Row } from "./mutant-table.ts";
+import { cheapestFirst, seedsFor } from "./suited-seeds.ts";
 
-const folder = path.join(import.meta.dirname, "mutants");
+const folder = path.join(import.meta.dirname, "../mutants");
 /** Starting points of the hunts are so far apart. */
 const stride = 1_000_000;
 const startsDefault = 5;
@@ -29,14 +29,14 @@ const usage = `Usage: npm run mutants -- [NAME …] [options]
 
 Plants known mistakes, one at a time, into a copy of the source, and runs simulated clusters until
 one of the named invariants fails that holds on the same seed without the mistake. Without a name
-it takes all of scripts/mutants/. With --starts 1, the seed that last caught a mutant is tried first.
+it takes all of test/simulation/mutants/. With --starts 1, the seed that last caught a mutant is tried first.
 
   --starts N      hunt from so many starting seeds, one million apart (default ${startsDefault})
   --seeds N       seeds of one hunt; a median above it is "survived" (default ${seedsDefault})
   --workers N     processes at once (default: one per core)
   --sample N      take the Nth group of ${sampleSize} mutants, wrapping around, for a short hunt that may
                   miss: survivors are listed, but are no failure
-  --record        save the seeds that catch, in scripts/mutation/last-catches.json
+  --record        save the seeds that catch, in test/simulation/mutation/last-catches.json
   --no-compile    do not check first that each mutant compiles
   --list          name the mutants and what they do wrong
   --help          this text
