@@ -21,7 +21,7 @@ const unshared = [
   // This test replaces the global timers.
   "test/client/http/timing.test.ts",
   // This test causes unhandled rejections.
-  "test/features/transactions/loose-work.test.ts",
+  "test/features/transactions/loose-work.slow.test.ts",
   // These start a real cluster as they load. Other files block a shared process for so long that its
   // nodes would take each other for dead.
   "test/gateway/admin.test.ts",
@@ -32,7 +32,10 @@ const unshared = [
  * Tests that run while no other does. They drive an application that keeps the default timeouts,
  * which a busy machine can exceed.
  */
-export const solitary = ["test/package/tracker.test.ts", "test/package/next/tickets.test.ts"];
+export const solitary = [
+  "test/package/tracker.verify.test.ts",
+  "test/package/next/tickets.verify.test.ts",
+];
 
 /** Tests in these folders run for long. They start early, so that two cores finish together. */
 const longest = ["test/simulation/", "test/processes/", "test/proof/", "test/package/"];

@@ -1,4 +1,4 @@
-/** A `Date` in a field of type `json`. `processes/better-auth-upgrade.test.ts` adds the earlier releases. */
+/** A `Date` in a field of type `json`. `processes/better-auth-upgrade.system.test.ts` adds the earlier releases. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

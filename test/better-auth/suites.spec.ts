@@ -1,4 +1,4 @@
-/** Better Auth's own suites for adapters, over HTTP on three nodes. They need Vitest, which `suites.test.ts` starts. */
+/** Better Auth's own suites for adapters, over HTTP on three nodes. They need Vitest, which `suites.system.test.ts` starts. */
 import * as suites from "@better-auth/test-utils/adapter";
 import { authFunctions, authServer, latticeworkAdapter } from "latticework/better-auth";
 import { httpClient } from "latticework/http";

@@ -1,4 +1,4 @@
-/** The page of `offline.test.ts`. */
+/** The page of `offline.system.test.ts`. */
 import { connect } from "latticework/client";
 import { callStore, watchStore } from "latticework/stores";
 import type { Functions } from "./offline-functions.ts";

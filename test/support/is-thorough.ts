@@ -1,4 +1,4 @@
-/** A test file that imports this module also runs in `npm run verify`, at its full size. */
+/** Lets a test leave its slow repetitions to `npm run verify`. */
 import { test, type TestFn, type TestOptions } from "node:test";
 import { thoroughVariable } from "../../scripts/testing/tiers.ts";
 

@@ -1,5 +1,5 @@
 /**
- * The honest programs that strict functions must accept. `test/package/type-mistakes.test.ts` has
+ * The honest programs that strict functions must accept. `test/package/type-mistakes.system.test.ts` has
  * what they must refuse.
  */
 import {

@@ -1,4 +1,4 @@
-/** The timers and the expiry of restored keys. `cuts.test.ts` has their sends, events and tasks. */
+/** The timers and the expiry of restored keys. `cuts.slow.test.ts` has their sends, events and tasks. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { restoreCut, takeBackup } from "../transactions/backups.ts";

@@ -1,4 +1,4 @@
-/** The steps of jobs on simulated nodes. `cli/jobs.test.ts` tests the commands that drive them. */
+/** The steps of jobs on simulated nodes. `cli/jobs.system.test.ts` tests the commands that drive them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";

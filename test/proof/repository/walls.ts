@@ -10,7 +10,7 @@ import { Plant } from "../../support/plant.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { atLeast, exactly, none, type Proof, type ProofOptions, type Verdict } from "../proof.ts";
 
-const files = ["test/tools/lint.test.ts", "test/tools/layers.test.ts"];
+const files = ["test/tools/lint.system.test.ts", "test/tools/layers.verify.test.ts"];
 /** The tests of violations, among which those are that the control must let pass. */
 const planted = "^refuses ";
 

@@ -1,4 +1,4 @@
-/** The corner of the table in `every-reason.test.ts` that is cheap enough for the quick tier. */
+/** The corner of the table in `every-reason.slow.test.ts` that is cheap enough for the quick tier. */
 import { test } from "node:test";
 import { testRow } from "./support/row.ts";
 

@@ -41,7 +41,7 @@ const tests: Readonly<Record<string, string>> = {
   drawing: `import fc from "fast-check";
     test("draws", () => console.log("drawn", fc.sample(fc.integer(), 5).join()));`,
   skipping: 'test("paints", { skip: "needs chromium: none here" }, () => assert.fail());',
-  "cli/fine": good,
+  "cli/fine.system": good,
   "ring/failing": failing,
   "ring/crashing": crashing,
   "ring/empty": "",
