@@ -294,7 +294,7 @@ describe("deploys", { concurrency: 2 }, () => {
 
   test("a data folder with deployed code, as first written, runs that code", async (t) => {
     const project = new Project(t, files);
-    cpSync(path.join(repositoryRoot, "test/node/data-folders/deployed"), project.at("data"), {
+    cpSync(path.join(repositoryRoot, "test/node/data-folders/deployed/first"), project.at("data"), {
       recursive: true,
     });
     const node = await project.start(

@@ -17,6 +17,7 @@ export const releases = {
   "0.5.0": "a583df6",
   "0.6.0": "738a4dfa",
   "0.7.0": "a6c5568e",
+  "0.8.0": "0b4c6fa7",
 } as const;
 /** The commit of the release whose nodes form one cluster with today's. */
 export const lastRelease = releases["0.7.0"];

@@ -1,10 +1,9 @@
 /**
  * Writes a sample backup, with an export of the same keys:
- * `node --import tsx test/cli/backups/write.ts 0.8.0`. A sample that a release wrote is never
- * written again.
+ * `node --import tsx test/cli/backups/write.ts 0.9.0`.
  */
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import path from "node:path";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { newestFormat } from "../../../src/model/version.ts";
@@ -15,26 +14,9 @@ import * as unique from "../../node/data-folders/unique/functions.ts";
 import { runCli } from "../cli-process.ts";
 import { functions } from "./versioned.ts";
 
-const releasedFormats = [
-  "format-1",
-  "format-2",
-  "busy-pairs",
-  "tables",
-  "0.3.0",
-  "0.4.0",
-  "before-0.5.0",
-  "0.5.0",
-  "0.6.0",
-  "0.6.0-one-partition",
-  "0.7.0",
-];
-
-const [format = "0.8.0"] = process.argv.slice(2);
-if (releasedFormats.includes(format)) {
-  throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
-}
+const format = process.argv[2]!;
 const folder = path.join(import.meta.dirname, format);
-rmSync(folder, { recursive: true, force: true });
+assert.ok(!existsSync(folder), `${folder} exists: name the next release`);
 const node = await launchInspectable(
   {
     functions: { ...functions, ...migrations.functionsThat({ isOpen: false }) },

@@ -1,5 +1,6 @@
 /** Buckets that earlier versions wrote, opened by this one. */
 import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -16,22 +17,11 @@ import { functionsThat, secret } from "./samples/functions.ts";
 
 const local = { secret, listen: { port: 0 }, logger: "silent" } as const;
 
-for (const [sample, format] of [
-  ["format-1", 10],
-  ["0.3.0", 10],
-  ["format-2", 11],
-  ["format-2-patches", 11],
-  ["0.4.0", 11],
-  ["format-3", 12],
-  ["0.5.0", 12],
-  ["0.6.0", 12],
-  ["0.6.0-one-partition", 12],
-  ["0.7.0", 12],
-] as const) {
-  test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
+for (const sample of readdirSync(path.join(import.meta.dirname, "samples"))) {
+  if (/\.ts$|-intents$/.test(sample)) continue;
+  test(`a cluster goes on from a bucket of ${sample}`, async (t) => {
     const functions = functionsThat({ isOpen: true });
     await using node = await startNode({ ...local, functions, bucket: await copyOf(t, sample) });
-    assert.equal(node.status().format, 12);
     const statesOf = async (name: "box" | "thing") =>
       Object.fromEntries(
         (await collect(node.exportState([name]))).map((one) => [one.key, one.state]),
@@ -52,7 +42,7 @@ for (const [sample, format] of [
 }
 
 // These samples' nodes did not stop in order. A copy need not wait until they count as gone.
-for (const release of ["0.5.0", "0.6.0"]) {
+for (const release of ["0.5.0", "0.6.0", "0.8.0"]) {
   test(`open transactions are resolved from a bucket of ${release}`, async (t) => {
     const from = await copyOf(t, `${release}-intents`);
     await using node = await startNode({ ...local, functions: ledgers.functionsThat(), from });

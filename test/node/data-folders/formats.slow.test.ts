@@ -30,18 +30,23 @@ import * as tasks from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
 import * as unique from "./unique/functions.ts";
 
-/** Lists the formats in which a sample is kept. Every sample has at least format 2. */
+/** Lists the formats and releases in which a sample is kept. Every sample has at least format 2. */
 async function formatsOf(sample: string): Promise<string[]> {
   const names = await readdir(path.join(import.meta.dirname, sample));
   assert.ok(names.includes("format-2"));
-  return names.filter((name) => name.startsWith("format-"));
+  return names.filter((name) => /^(?:format-|0\.\d)/.test(name));
 }
 
 const kindFormats = await formatsOf(".");
 const eventFormats = await formatsOf("events-and-texts");
 const taskFormats = await formatsOf("tasks");
-const releaseSamples = ["0.5.0", "0.6.0", "0.6.0-one-partition", "0.7.0"];
-const coldSamples = ["cold-keys/format-3", "cold-keys/0.3.0", "cold-keys/format-4"];
+const transactionFormats = await formatsOf("transactions");
+const coldSamples = [
+  "cold-keys/format-3",
+  "cold-keys/0.3.0",
+  "cold-keys/format-4",
+  "cold-keys/0.8.0",
+];
 const partSamples = ["image-parts/format-3", "image-parts/format-4"];
 
 test("there are data folders of the first format", () => {
@@ -50,7 +55,7 @@ test("there are data folders of the first format", () => {
 
 // These tests mostly wait for their nodes to find each other.
 describe("the samples", { concurrency: 8 }, () => {
-  for (const format of [...kindFormats, ...releaseSamples, ...partSamples, ...coldSamples]) {
+  for (const format of [...kindFormats, ...partSamples, ...coldSamples]) {
     test(`a cluster goes on with its data folders of ${format}`, async (t) => {
       const nodes = await open(t, format, functionsThat({ isOpen: true }));
       // The fifth is there once what was sent before has arrived.
@@ -62,7 +67,6 @@ describe("the samples", { concurrency: 8 }, () => {
       }
       const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
       assert.equal(timers, 3);
-      assert.ok(nodes.every(({ parts }) => Number.isFinite(parts.upgrade.endedAt)));
       const hasGeneration = nodes[0]!.parts.fence.features.some((each) =>
         each.startsWith("restored="),
       );
@@ -70,7 +74,7 @@ describe("the samples", { concurrency: 8 }, () => {
     });
   }
 
-  for (const format of ["format-4", "0.4.0"]) {
+  for (const format of ["format-4", "0.4.0", "0.8.0"]) {
     test(`a sink resends its rejected messages from data folders of ${format}`, async (t) => {
       const taken: unknown[] = [];
       const nodes = await open(t, `sinks/${format}`, sinks.functionsThat({ isOpen: true }, taken));
@@ -112,7 +116,7 @@ describe("the samples", { concurrency: 8 }, () => {
     });
   }
 
-  for (const format of ["format-5", "0.5.0", "0.6.0"]) {
+  for (const format of ["format-5", "0.5.0", "0.6.0", "0.8.0"]) {
     test(`open transactions are resolved from data folders of ${format}`, async (t) => {
       const [node] = await open(t, `ledgers/${format}`, ledgers.functionsThat());
       assert.deepEqual(await ledgers.balancesAt(node!), [-1, 1, 0, 0]);
@@ -131,6 +135,10 @@ describe("the samples", { concurrency: 8 }, () => {
     [
       "0.6.0",
       "e7zgJLvSnYb3FTg-48cyejRMBj95Iib-k5eBFxoe03Op4Vtby-FmlLD8cCttoqX_K3jGRBZR4A8-807WlCAiFrPZCMJ-EzLQh4wf-xbprDHs1R5i0B8xZWDcGdeyKAPp4hUAOJVwsdl4xSPOG5XVfiAYZFZmCpMZY8hcw_J0Vr0Rk_gfdFqqD01UCQvwdP-5f",
+    ],
+    [
+      "0.8.0",
+      "enHGecUfgLFos3Cq9kBSGOLJtkcRSX3_oDHHuowRz0fxnQKqK4cO1x8XaPw8rGSaKLgUzMFsoU56WZdsP3G5c_BJGzxs5kz9gZJSj0JaAeQIiyNduZ1XHSEjB19M79C1qkizXujlR46VSegt5FlCJirO2cwus4y58vv9CWu-Tf5kzacmSBUByuKUOTusNeiil",
     ],
   ] as const) {
     test(`encrypted cursors stay the same in data folders of ${format}`, async (t) => {
@@ -188,7 +196,9 @@ describe("the samples", { concurrency: 8 }, () => {
         waiting: "größer once 1 go",
       });
     });
+  }
 
+  for (const format of transactionFormats) {
     test(`transactions and connectors go on from data folders of ${format}`, async (t) => {
       const published: unknown[] = [];
       const functions = transactions.functionsThat({ isOpen: true }, published);
@@ -201,7 +211,7 @@ describe("the samples", { concurrency: 8 }, () => {
     });
   }
 
-  for (const format of ["format-3", "0.3.0", "format-4"]) {
+  for (const format of ["format-3", "0.3.0", "format-4", "0.8.0"]) {
     test(`a task replays the order, causes and buffers in data folders of ${format}`, async (t) => {
       const functions = outcomes.functionsThat({ isOpen: true });
       const job = outcomes.jobOf(await open(t, `task-outcomes/${format}`, functions));

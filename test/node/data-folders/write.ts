@@ -1,11 +1,11 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
- * `node --import tsx test/node/data-folders/write.ts format-6`, and the same with `tables/format-6`
- * and the other folders in `samples` below.
- * Every format that was released has its folders, which are never written again. Compress large
+ * `node --import tsx test/node/data-folders/write.ts 0.9.0`, and the same with `tables/0.9.0` and the
+ * other folders in `samples` below. With `0.9.0-stopped`, the nodes stop in order first. Compress large
  * files with `gzip` afterwards.
  */
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import assert from "node:assert/strict";
+import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { freePorts } from "../../../scripts/cluster/free-ports.ts";
@@ -29,24 +29,9 @@ import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
 import * as unique from "./unique/functions.ts";
 
-const releasedFormats = [
-  "format-1",
-  "format-2",
-  "format-3",
-  "0.3.0",
-  "format-4",
-  "0.4.0",
-  "format-5",
-  "0.5.0",
-  "0.6.0",
-  "0.6.0-one-partition",
-  "0.7.0",
-];
-
-const [format = "format-6"] = process.argv.slice(2);
-if (releasedFormats.includes(path.basename(format))) {
-  throw new Error(`${format} is released, so its samples are frozen: name the newest format`);
-}
+const format = process.argv[2]!;
+const target = path.join(import.meta.dirname, format);
+assert.ok(!existsSync(target), `${target} exists: name the next release`);
 const samples = {
   ".": { functionsThat, fill: fillKinds },
   "events-and-texts": { functionsThat: eventFunctionsThat, fill },
@@ -88,12 +73,11 @@ await until("both have all copies", 30_000, () =>
 await finishUpgrade(nodes[0]!.parts);
 nodes[0]!.parts.fence.begin();
 await sample.fill(nodes);
-for (const id of ids) {
-  const filter = (file: string): boolean => path.basename(file) !== "lock";
-  const target = path.join(import.meta.dirname, format, id);
-  cpSync(path.join(folder, id), target, { recursive: true, filter });
-}
-await Promise.all(nodes.map((node) => node.leave()));
+const stop = () => Promise.all(nodes.map((node) => node.leave()));
+if (format.endsWith("-stopped")) await stop();
+const filter = (file: string): boolean => path.basename(file) !== "lock";
+cpSync(folder, target, { recursive: true, filter });
+await stop();
 rmSync(folder, { recursive: true });
 
 async function fillKinds(all: readonly LatticeNode[]): Promise<void> {

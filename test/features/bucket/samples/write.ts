@@ -1,8 +1,6 @@
-/**
- * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-4`.
- * The sample of a format that was released is never written again.
- */
-import { rmSync } from "node:fs";
+/** Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts 0.9.0`. */
+import assert from "node:assert/strict";
+import { existsSync, rmSync } from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { launchInspectable } from "../../../../scripts/cluster/launch-inspectable.ts";
@@ -19,24 +17,9 @@ import { functionsThat, secret } from "./functions.ts";
 chainLimits.checkpointEvery = 3;
 Object.assign(recentLimits, { tableBytesMin: 1, shareMax: 0 });
 
-const releasedFormats = [
-  "format-1",
-  "0.3.0",
-  "format-2",
-  "format-2-patches",
-  "0.4.0",
-  "format-3",
-  "0.5.0",
-  "0.6.0",
-  "0.6.0-one-partition",
-  "0.7.0",
-];
-
-const [format = "format-4"] = process.argv.slice(2);
-if (releasedFormats.includes(format)) {
-  throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
-}
+const format = process.argv[2]!;
 const folder = path.join(import.meta.dirname, format);
+assert.ok(!existsSync(folder), `${folder} exists: name the next release`);
 const node = await launchInspectable(
   {
     functions: functionsThat({ isOpen: false }),

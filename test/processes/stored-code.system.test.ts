@@ -1,0 +1,44 @@
+/** Code that 0.8.0 has stored still loads, although it names options that no longer exist. */
+import assert from "node:assert/strict";
+import { cpSync } from "node:fs";
+import path from "node:path";
+import { describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import { flags, secret, startFile } from "../node/data-folders/deployed/source.ts";
+import { Project } from "./project.ts";
+
+const sample = path.join(import.meta.dirname, "../node/data-folders/deployed/0.8.0");
+
+describe("deployed code of 0.8.0", { concurrency: 2 }, () => {
+  for (const form of ["killed", "stopped", "bucket", "backup"]) {
+    test(`runs on its keys, and can be rolled back, from the sample ${form}`, async (t) => {
+      const project = new Project(t, { "functions.mjs": startFile });
+      project.env = { LATTICEWORK_SECRET: secret };
+      cpSync(path.join(sample, form), project.at(form), { recursive: true });
+      const bucket = ["--bucket", pathToFileURL(project.at(form)).href];
+      const storage = { bucket, backup: [] }[form] ?? ["--data-dir", form];
+      const node = await project.start(...flags, ...storage);
+      const run = async (...words: string[]) => {
+        const { how, stderr } = await project.run([...words, "--node", node.address]);
+        assert.equal(how, 0, stderr);
+      };
+      if (form === "backup") await run("state", "restore", form);
+
+      const get = await project.connect([node]);
+      const call = (name: string, input?: string) => get("cart", "ann")[name]!(input);
+      assert.equal(await call("word"), "two");
+      assert.deepEqual(await call("timers"), ["late"]);
+      assert.equal(await get("stock", "tea")["taken"]!(), 2);
+      assert.equal(await call("enter", "visa"), true);
+      await until("the task has paid", patienceMs, async () =>
+        ((await call("read")) as unknown[]).includes("visa"),
+      );
+
+      await run("rollback");
+      assert.equal(await call("word"), "one");
+      assert.deepEqual(await call("read"), [{ tea: 2 }, "visa"]);
+    });
+  }
+});
