@@ -1,25 +1,13 @@
 /**
- * The binary encoding of a partition's journal entries. It reuses the fields of replication
- * messages, so a commit is encoded the same way on disk and on the wire. Changing their layout
- * requires a new format version, because old logs must stay readable.
+ * The bytes of a partition's journal entries. Data folders of every release hold them, so a change
+ * needs a new tag, and a reader for the old one.
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
 import type { JournalEntry } from "../../replication/copy/journal.ts";
-import { optional, union, varint, type Field } from "../../wire/codecs/field.ts";
-import { ReceiverNames, SenderNames } from "../../wire/codecs/link-names.ts";
-import {
-  commitIfAny,
-  copy,
-  entities,
-  log,
-  watermarkIfAny,
-  owners,
-  ownersIfAny,
-  term,
-} from "../../wire/codecs/replication-fields.ts";
 import type { CopyImage } from "../../wire/replication-messages.ts";
+import { commit, copy, entities, log, optional, owners, term, watermark } from "./entry-fields.ts";
 
 /** The format tag in the first byte of every journal entry. */
 const format = 1;
@@ -42,85 +30,46 @@ export type ImagePart =
   | ({ readonly type: "middle" } & Pick<CopyImage, "entities" | "log">)
   | { readonly type: "last" };
 
-/**
- * The codec of `position` entries. It is written by hand for speed, because every commit produces
- * one.
- */
-const position: Field<Extract<JournalEntry, { readonly type: "position" }>> = {
-  bytesMin: 4,
-  write(to, value) {
-    to.bytes.varint(value.committed);
-    commitIfAny.write(to, value.commit);
-    ownersIfAny.write(to, value.owners);
-    watermarkIfAny.write(to, value.watermark);
-  },
-  read: (from) => ({
-    type: "position",
-    committed: from.bytes.varint(),
-    commit: commitIfAny.read(from),
-    owners: ownersIfAny.read(from),
-    watermark: watermarkIfAny.read(from),
-  }),
-};
+const entryTags = { position: 1, image: 2, begin: 3, "sets-dropped": 4, dropped: 5, promised: 6 };
+const partTags = { first: 1, middle: 2, last: 3 };
 
-const image = { code: 2, fields: { image: copy, promised: optional(term) } };
+const commitIfAny = optional(commit);
+const ownersIfAny = optional(owners);
+const termIfAny = optional(term);
+const watermarkIfAny = optional(watermark);
+const to = new ByteWriter(64 * 1024);
 
-const entry = union<PlainEntry>({
-  position: { code: 1, field: position },
-  image,
-  begin: { code: 3, fields: { committed: varint, term, owners } },
-  "sets-dropped": { code: 4, fields: { position: varint } },
-  dropped: { code: 5, fields: { promised: optional(term) } },
-  promised: { code: 6, fields: { term } },
-});
-
-const part = union<ImagePart>({
-  first: {
-    code: 1,
-    fields: { head: union<LongEntry>({ position: { code: 1, field: position }, image }) },
-  },
-  middle: { code: 2, fields: { entities, log } },
-  last: { code: 3, fields: {} },
-});
-
-/** Disables the compression of repeated names, so that each entry can be read by itself. */
-const noSlots = { namesMax: 0, nameBytesMax: 0 };
-/**
- * Pins the entries' encoding to protocol 8, so that fields added to later messages do not change
- * the disk format.
- */
-const agreed = { protocol: 8 };
-const bytes = new ByteWriter(64 * 1024);
-const to = { agreed, bytes, names: new SenderNames(noSlots) };
-const names = new ReceiverNames(noSlots);
-
-export function encodeEntry(value: PlainEntry): Uint8Array {
-  bytes.u8(format);
-  entry.write(to, value);
-  return bytes.take();
+export function encodeEntry(entry: PlainEntry): Uint8Array {
+  to.u8(format);
+  writeEntry(entry);
+  return to.take();
 }
 
 /**
  * Decodes consecutive journal entries, and passes each to `take`.
- * @param from must not be reused, because the entries refer to its memory
+ * @param bytes must not be reused, because the entries refer to its memory
  * @throws MalformedBytes
  */
-export function decodeEntries(from: Uint8Array, take: (entry: JournalEntry) => void): void {
-  const reader = new ByteReader(from);
-  const incoming = { agreed, bytes: reader, names, principal: undefined };
-  while (reader.remaining > 0) {
-    const version = reader.u8();
+export function decodeEntries(bytes: Uint8Array, take: (entry: JournalEntry) => void): void {
+  const from = new ByteReader(bytes);
+  while (from.remaining > 0) {
+    const version = from.u8();
     if (version !== format) {
       throw new MalformedBytes(`is in format ${version}, and this version reads ${format}`);
     }
-    take(entry.read(incoming));
+    take(readEntry(from));
   }
 }
 
-export function encodePart(value: ImagePart): Uint8Array {
-  bytes.u8(partFormat);
-  part.write(to, value);
-  return bytes.take();
+export function encodePart(part: ImagePart): Uint8Array {
+  to.u8(partFormat);
+  to.u8(partTags[part.type]);
+  if (part.type === "first") writeEntry(part.head);
+  else if (part.type === "middle") {
+    entities.write(to, part.entities);
+    log.write(to, part.log);
+  }
+  return to.take();
 }
 
 /**
@@ -130,6 +79,67 @@ export function encodePart(value: ImagePart): Uint8Array {
  */
 export function decodePart(record: Uint8Array): ImagePart | undefined {
   if (record[0] !== partFormat) return undefined;
-  const reader = new ByteReader(record.slice(1));
-  return part.read({ agreed, bytes: reader, names, principal: undefined });
+  const from = new ByteReader(record.slice(1));
+  const tag = from.u8();
+  if (tag === partTags.last) return { type: "last" };
+  if (tag === partTags.middle)
+    return { type: "middle", entities: entities.read(from), log: log.read(from) };
+  const head = tag === partTags.first ? readEntry(from) : undefined;
+  if (head?.type === "image" || head?.type === "position") return { type: "first", head };
+  throw new MalformedBytes("is an unknown part of an image");
+}
+
+function writeEntry(entry: PlainEntry): void {
+  to.u8(entryTags[entry.type]);
+  switch (entry.type) {
+    case "position":
+      to.varint(entry.committed);
+      commitIfAny.write(to, entry.commit);
+      ownersIfAny.write(to, entry.owners);
+      return watermarkIfAny.write(to, entry.watermark);
+    case "image":
+      copy.write(to, entry.image);
+      return termIfAny.write(to, entry.promised);
+    case "begin":
+      to.varint(entry.committed);
+      term.write(to, entry.term);
+      return owners.write(to, entry.owners);
+    case "sets-dropped":
+      return to.varint(entry.position);
+    case "dropped":
+      return termIfAny.write(to, entry.promised);
+    case "promised":
+      return term.write(to, entry.term);
+  }
+}
+
+function readEntry(from: ByteReader): PlainEntry {
+  const tag = from.u8();
+  switch (tag) {
+    case entryTags.position:
+      return {
+        type: "position",
+        committed: from.varint(),
+        commit: commitIfAny.read(from),
+        owners: ownersIfAny.read(from),
+        watermark: watermarkIfAny.read(from),
+      };
+    case entryTags.image:
+      return { type: "image", image: copy.read(from), promised: termIfAny.read(from) };
+    case entryTags.begin:
+      return {
+        type: "begin",
+        committed: from.varint(),
+        term: term.read(from),
+        owners: owners.read(from),
+      };
+    case entryTags["sets-dropped"]:
+      return { type: "sets-dropped", position: from.varint() };
+    case entryTags.dropped:
+      return { type: "dropped", promised: termIfAny.read(from) };
+    case entryTags.promised:
+      return { type: "promised", term: term.read(from) };
+    default:
+      throw new MalformedBytes(`has the unknown kind ${tag}`);
+  }
 }

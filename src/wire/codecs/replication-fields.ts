@@ -52,7 +52,7 @@ const genesis = text(genesisBytesMax);
 const processes = list(name, processesMax);
 
 /** The codec of a term. It is written by hand for speed, as every commit carries one. */
-export const term: Field<Term> = {
+const term: Field<Term> = {
   bytesMin: 2,
   write(to, value) {
     to.bytes.varint(value.number);
@@ -128,7 +128,7 @@ const commitOrTransaction: Field<Commit> = {
   },
 };
 
-export const owners: Field<Owners> = struct<Owners>({
+const owners: Field<Owners> = struct<Owners>({
   processes,
   position: varint,
   previous: list(
@@ -153,13 +153,13 @@ const image: Field<ImageEntity["image"]> = {
   write: (to, value) => chunked.write(to, bytesOf(value)),
 };
 
-export const entities = list<ImageEntity>(
+const entities = list<ImageEntity>(
   struct<Omit<ImageEntity, "summary">>({ name: entity, image }),
   itemsMax,
 );
-export const log = list(struct<LogEntry>({ position: varint, commit }), itemsMax);
+const log = list(struct<LogEntry>({ position: varint, commit }), itemsMax);
 
-export const copy: Field<CopyImage> = struct<Omit<CopyImage, "bulk">>({
+const copy: Field<CopyImage> = struct<Omit<CopyImage, "bulk">>({
   genesis,
   synced: term,
   position: varint,
@@ -180,9 +180,9 @@ const mergedCommit = struct<MergedCommit>({ entity, writer: varint, sequence: va
 type Content = NonNullable<Extract<PartitionMessage, { readonly type: "digest" }>["content"]>;
 const content = struct<Content>({ share: varint, sum: float });
 
-export const commitIfAny = optional(commitOrTransaction);
-export const ownersIfAny = optional(owners);
-export const watermarkIfAny = optional(watermark);
+const commitIfAny = optional(commitOrTransaction);
+const ownersIfAny = optional(owners);
+const watermarkIfAny = optional(watermark);
 
 const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
   bytesMin: 8,
