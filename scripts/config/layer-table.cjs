@@ -23,6 +23,7 @@ const belowRuntime = [
   "platform/node",
   "codec",
   "definition",
+  "old-formats",
   "wire",
   "ring",
   "state",
@@ -70,6 +71,7 @@ exports.layers = {
   "platform/virtual": { imports: ["platform/node"] },
   codec: { imports: ["model"], ...pure },
   definition: { imports: ["model", "codec/same-value"], ...pure },
+  "old-formats": { imports: [], ...pure },
   wire: { imports: ["model", "codec"], ...pure },
   ring: { imports: ["model", "codec"], ...pure },
   "ring/candidates": { imports: [], libraries: ["hashring", "@noble/hashes"], ...pure },
@@ -124,7 +126,7 @@ exports.layers = {
     imports: [
       ...["features/bucket/stores", "runtime/keeper", "runtime/links/handshake"],
       ...["runtime/cluster/generation", "runtime/cluster/living"],
-      ...["runtime/cluster/format-stage", "runtime/cluster/format-steps"],
+      "old-formats",
       ...["replication/copy/recent-commits", "replication/keys/slot"],
       "membership/clock/cluster-clock",
     ],
@@ -202,6 +204,7 @@ exports.layers = {
   react: { imports: ["model", "client", "stores"], libraries: ["react"] },
   gateway: {
     imports: [
+      "old-formats",
       "model",
       "platform",
       "platform/node",
@@ -258,6 +261,7 @@ exports.layers = {
   /** A program around the public package, whose entries it imports by their public names. */
   cli: {
     imports: [
+      "old-formats",
       "model",
       "platform",
       "platform/node/exit-guard",

@@ -58,10 +58,10 @@ export class Finder {
     return JSON.stringify(whole).length > joinedCharactersMax ? found : whole;
   }
 
-  async #tables(names: readonly string[] | true): Promise<Sample[]> {
+  async #tables(names: readonly string[]): Promise<Sample[]> {
     const tables: Sample[] = [];
     let lt = "\u{10FFFF}";
-    while (names === true || tables.length < sampleCountMax) {
+    while (tables.length < sampleCountMax) {
       const sample = await this.#lastIn({ lt });
       if (sample === undefined) return tables;
       tables.push(sample);

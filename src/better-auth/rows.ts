@@ -83,11 +83,8 @@ export type Shortcuts = {
   readonly count?: true;
   /** Asks for the related rows of other tables, if the search finds exactly one row. */
   readonly joins?: readonly Join[];
-  /**
-   * Asks which tables have rows: those named, and up to `sampleCountMax` of any name. Web servers of
-   * 0.7.0 send `true`, and need all. A query of its own would fail with functions that lack it.
-   */
-  readonly tables?: readonly string[] | true;
+  /** Asks which tables have rows: those named, and up to `sampleCountMax` of any name. */
+  readonly tables?: readonly string[];
 };
 
 /** The oldest rows of a table whose field `to` has the value of another row's field `from`. */

@@ -18,10 +18,6 @@ const join: VerbOption = {
   says: "node to join through, as ws://host:port; repeatable",
   isList: true,
 };
-const allRefused: VerbOption = {
-  flags: "--all",
-  says: "all refused sends, or those from SENDER (a key or a function)",
-};
 const logLevel: VerbOption = {
   flags: "--log <level>",
   says: "debug, info, warn, error or silent",
@@ -560,43 +556,12 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/failures.ts"),
   },
   {
-    usage: "refused [sender]",
-    group: "Operate",
-    summary: "List only refused sends; replaced by `failed`",
-    isHidden: true,
-    details: "SENDER is a function name or function/key.",
-    options: [
-      anyNode,
-      { flags: "--limit <count>", says: "maximum number of sends", default: "50" },
-    ],
-    examples: [
-      ["refused", "in the whole cluster"],
-      ["refused account/ann", "sent by one key"],
-    ],
-    load: () => import("./operate/refused.ts"),
-  },
-  {
-    usage: "redeliver [sender] [id]",
-    group: "Operate",
-    summary: "Retry a refused send; replaced by `failed --retry`",
-    isHidden: true,
-    details: "If the send is refused again, it returns to the list with a new id.",
-    options: [anyNode, allRefused],
-    examples: [
-      ["redeliver account/ann 1x9k-sg", "use the id from `latticework refused`"],
-      ["redeliver account --all", "all refused sends from one function"],
-      ["redeliver --all", "all refused sends in the cluster"],
-    ],
-    load: async () => (await import("./operate/resolve-refused.ts")).verbFor("redeliver"),
-  },
-  {
-    usage: "discard [sender] [id]",
+    usage: "discard <sender> [id]",
     group: "Operate",
     summary: "Drop a pending send permanently",
-    details: "It also drops sends that have failed, as `latticework failed --discard` does.",
+    details: "To drop work that has failed, use `latticework failed --discard`.",
     options: [
       anyNode,
-      allRefused,
       { flags: "--to <target>", says: "all pending sends to this function or key" },
       { flags: "--yes", says: "do not ask for confirmation" },
     ],
@@ -604,7 +569,7 @@ export const verbs: readonly Verb[] = [
       ["discard account/ann 1x9k-sg", "use the id from `inspect`"],
       ["discard shop/main --to mail/bob", "the sends that wait for a stuck key"],
     ],
-    load: async () => (await import("./operate/resolve-refused.ts")).verbFor("discard"),
+    load: () => import("./operate/discard.ts"),
   },
   {
     usage: "release <target>",
@@ -632,7 +597,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "List tasks, or show the steps of one",
     details:
-      "TARGET is a function name or function/key. Tasks are listed oldest first. Exits with code 3 if part of the cluster did not answer, and with 1 if a task could not be retried.",
+      "TARGET is a function name or function/key. Tasks are listed oldest first. Exits with code 3 if part of the cluster did not answer. To retry or discard failed tasks, use `latticework failed`.",
     options: [
       anyNode,
       {
@@ -646,16 +611,10 @@ export const verbs: readonly Verb[] = [
       { flags: "--limit <count>", says: "tasks on a page (default: 50)" },
       { flags: "--after <cursor>", says: "continue after an earlier page" },
       { flags: "--id <id>", says: "one task of the key TARGET" },
-      { flags: "--retry", says: "resume from the step that failed; needs --id or --all" },
-      { flags: "--discard", says: "drop failed tasks permanently; needs --id or --all" },
-      { flags: "--all", says: "all failed tasks that match" },
-      { flags: "--force", says: "retry even if that could do harm, as after an undo" },
-      { flags: "--yes", says: "do not ask for confirmation" },
     ],
     examples: [
       ["tasks --status failed,stuck", "what needs attention, and why"],
       ["tasks order/17 --id pay-17", "one task's input and steps"],
-      ["tasks order --name pay --retry --all", "retry all failed tasks of one kind"],
     ],
     load: () => import("./operate/tasks.ts"),
   },
@@ -699,16 +658,6 @@ export const verbs: readonly Verb[] = [
       ["forget --start-empty", "give up the keys that have no copy left"],
     ],
     load: () => import("./operate/forget.ts"),
-  },
-  {
-    usage: "upgrade finish",
-    group: "Operate",
-    summary: "Finish a rolling upgrade and unlock the new version's features",
-    details:
-      "Run this once every node runs the new version of Latticework. It cannot be undone: afterward, the old version can neither join the cluster nor open its data folders. `latticework status` shows what it unlocks. It is safe to repeat.",
-    options: [anyNode],
-    examples: [["upgrade finish", "after the last node is upgraded"]],
-    load: () => import("./operate/upgrade-finish.ts"),
   },
   {
     usage: "resume",
@@ -803,7 +752,6 @@ export const verbs: readonly Verb[] = [
         isList: true,
       },
       { flags: "--resume", says: "resume an interrupted export" },
-      { flags: "--no-versions", says: "omit the keys' versions, which Latticework 0.3.0 refuses" },
     ],
     examples: [
       ["state export all.ndjson", "everything"],

@@ -4,7 +4,6 @@
  */
 import { decodeValue } from "../codec/value-bytes.ts";
 import { LatticeError, type ErrorDetails } from "../model/error.ts";
-import { searchOperation } from "../model/readings.ts";
 import { errorCodeOf, isIndeterminate, type AttemptEnd } from "../routing/retry-policy.ts";
 import type { FailureMessage } from "../wire/messages.ts";
 import type { PendingCall } from "./pending-call.ts";
@@ -46,14 +45,6 @@ export function failureError(call: FailedCall, failure: FailureMessage): Lattice
   // Most messages of nodes already name the call, but not those from before they have read it.
   const named = text.startsWith(`${title(call)}: `) ? text : `${title(call)}: ${text}`;
   return new LatticeError(errorCodeOf(failure.code, call.isQuery), named, details);
-}
-
-/** Returns advice to append if an older node refuses a search, whose form it may not know. */
-export function searchAdvice(operation: string, code: string, protocol: number): string {
-  if (operation !== searchOperation || code !== "invalid_argument" || protocol >= 14) return "";
-  return protocol < 11
-    ? " (for in, ne, offset, page and queryMany, upgrade every node, then run `latticework upgrade finish`)"
-    : " (for contains and notIn, upgrade every node)";
 }
 
 /** Builds the error for a call that reached no node, or whose link was lost. */

@@ -7,7 +7,7 @@ import type { DeadlineWheel } from "../platform/deadline-wheel.ts";
 import { pause } from "../platform/pause.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { CallEngine } from "../routing/call-engine.ts";
-import { inspectProtocol, type InspectedMessage } from "../wire/messages.ts";
+import type { InspectedMessage } from "../wire/messages.ts";
 import type { CallDispatch } from "./call-dispatch.ts";
 import type { PendingCall } from "./pending-call.ts";
 
@@ -123,7 +123,7 @@ export class CallGate {
   }
 
   #inspect({ id, link, isOver, isSent, attempts }: PendingCall): boolean | Promise<boolean> {
-    if (isOver || (isSent && link!.protocol < inspectProtocol)) return false;
+    if (isOver) return false;
     if (!isSent && attempts?.mayHaveRun !== true) return true;
     return new Promise((resolve) => {
       const round = ++this.#lastRound;

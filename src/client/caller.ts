@@ -26,7 +26,6 @@ import {
   deadlineError,
   failureError,
   linkError,
-  searchAdvice,
 } from "./call-errors.ts";
 import { catalogueEntry, encodeInput, entryFor, isQuery } from "./call-preparation.ts";
 import { CallDispatch } from "./call-dispatch.ts";
@@ -252,8 +251,7 @@ export class Caller implements CallOwner {
     }
     if (failure.code === "late") this.#learnTime(call, failure);
     if (this.#retry(call, failure, true)) return;
-    const message = failure.message + searchAdvice(call.operation, failure.code, link.protocol);
-    call.reject(failureError(call, { ...failure, message }));
+    call.reject(failureError(call, failure));
   }
 
   /** Corrects the client's estimate of the cluster time after a node refused a call as late. */

@@ -4,11 +4,11 @@
  * by `isSameUser` whether that has happened.
  */
 import { LatticeError } from "../model/error.ts";
-import { noCookiesFeature, principalProtocol, type WelcomeMessage } from "../wire/messages.ts";
+import { noCookiesFeature, type WelcomeMessage } from "../wire/messages.ts";
 
 /** What a client knows about a user. It may know nothing, for instance if nodes have no `auth`. */
 export interface User {
-  /** The principal's id, which nodes tell from protocol 12 on. */
+  /** The principal's id as the nodes tell it. */
   readonly id?: string;
   /** The `sub` of the user's token, if that is a JWT. It stands in where the id is unknown. */
   readonly subject?: string;
@@ -23,10 +23,9 @@ export interface Login {
   readonly soleCredential: string | undefined;
 }
 
-export function loginOf(token = "", { protocol, principal, features }: WelcomeMessage): Login {
+export function loginOf(token = "", { principal, features }: WelcomeMessage): Login {
   const soleCredential = features.includes(noCookiesFeature) ? token : undefined;
-  if (principal === undefined)
-    return { user: protocol < principalProtocol ? userOfToken(token) : {}, soleCredential };
+  if (principal === undefined) return { user: {}, soleCredential };
   const user = { ...userOfToken(token), id: principal, isAnonymous: soleCredential === "" };
   return { user, soleCredential };
 }

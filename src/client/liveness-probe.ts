@@ -31,22 +31,6 @@ const pingBytesMax = 127;
 /** The first value of `World.downloadRoundsMax`. */
 export const downloadRoundsAtFirst = 15;
 
-/**
- * A deliberately invalid watch request, used as a liveness probe for nodes of protocol version 7,
- * which accept no echo from clients. A node's refusal proves that it is alive.
- */
-const watchOfNothing: Message = {
-  type: "watch",
-  id: 0,
-  partition: 0,
-  functionName: "",
-  key: "",
-  field: "",
-  query: false,
-  input: new Uint8Array(0),
-  resume: "",
-};
-
 export interface World {
   readonly platform: Platform;
   readonly transport: Transport;
@@ -112,8 +96,7 @@ export class LivenessProbe {
    */
   heard(message: Message, hasCalls: boolean): void {
     const { type } = message;
-    if (type === "echo" ? message.reply : type === "watch-end" && message.id === 0)
-      this.#uploads.shift();
+    if (type === "echo" && message.reply) this.#uploads.shift();
     this.isDownloading = type === "large";
     this.#download =
       type === "large" && this.#channel.receivedBytes === undefined
@@ -153,8 +136,7 @@ export class LivenessProbe {
    */
   probe(bytes = 0): void {
     this.#uploads.push(roundsFor(bytes));
-    const isEchoKnown = this.#channel.protocol >= 8;
-    this.#channel.send(isEchoKnown ? { type: "echo", reply: false } : watchOfNothing);
+    this.#channel.send({ type: "echo", reply: false });
   }
 
   stop(): void {

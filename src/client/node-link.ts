@@ -12,19 +12,17 @@ import { withoutLogin } from "../model/address-login.ts";
 import type { LatticeError } from "../model/error.ts";
 import { clientLimits } from "../model/client-limits.ts";
 import type { NodeId } from "../model/ids.ts";
+import { protocol } from "../model/version.ts";
 import type { Timer } from "../platform/platform.ts";
 import { clientDialBackOff, fullJitterMs } from "../model/back-off.ts";
 import { standings } from "../routing/target.ts";
 import { MessageChannel } from "../transport/message-channel.ts";
 import { highWaterBytes, type CloseReason } from "../transport/transport.ts";
-import { protocolMax, protocolMin } from "../wire/agreement.ts";
 import { closeCodes } from "../wire/close-codes.ts";
 import { clientFrameLimits } from "../wire/codecs/client-codecs.ts";
 import {
   callerFeature,
   credentialsFeature,
-  largeProtocol,
-  stayingFeature,
   type HelloMessage,
   type Message,
   type RefusedMessage,
@@ -57,8 +55,6 @@ export interface LinkOwner extends World {
   readonly caller: string;
   readonly cluster: string;
   readonly auth: Credentials | undefined;
-  /** Whether the client calls every node directly, instead of staying with one. */
-  readonly direct: boolean;
   /**
    * Called when the node's welcome completes the handshake, so the link can carry calls. Throw to
    * reject the node, or return false to connect again at once.
@@ -110,11 +106,6 @@ export class NodeLink {
     return this.#node;
   }
 
-  /** The protocol version agreed with the node; 0 without a connection. */
-  get protocol(): number {
-    return this.#channel?.protocol ?? 0;
-  }
-
   get isReady(): boolean {
     return this.#state === "ready";
   }
@@ -133,12 +124,9 @@ export class NodeLink {
     return this.#liveness?.isDownloading === true;
   }
 
-  /**
-   * Whether the link is silent although nothing large is on its way. Older nodes do not announce
-   * their large frames, so their silence may be a download.
-   */
+  /** Whether the link is silent although nothing large is on its way. */
   get isLost(): boolean {
-    return this.#liveness?.isSilent === true && this.protocol >= largeProtocol;
+    return this.#liveness?.isSilent === true;
   }
 
   /** Whether the link is being opened and is still worth waiting for. */
@@ -350,12 +338,11 @@ export class NodeLink {
   };
 
   #hello(): void {
-    const { auth, cluster, direct, caller } = this.#owner;
-    const features = [callerFeature + caller, ...(direct ? [] : [stayingFeature])];
+    const { auth, cluster, caller } = this.#owner;
+    const features = [callerFeature + caller];
     const hello = {
       type: "hello",
-      protocolMin,
-      protocolMax,
+      protocol,
       channel: "data",
       cluster,
       features,

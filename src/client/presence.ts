@@ -20,7 +20,6 @@ export interface ClientStatus {
   readonly connected: boolean;
   /**
    * The id of the client's user, as functions see it. It is absent if the nodes have no `auth`.
-   * Nodes of 0.4.0 do not tell it, so it is then the `sub` of the token, if that is a JWT.
    */
   readonly principal?: string;
   /**

@@ -6,8 +6,6 @@ import type { Timers } from "../platform/platform.ts";
 import { syncTimeoutMs, type SyncedMessage } from "../wire/messages.ts";
 import type { NodeLink } from "./node-link.ts";
 
-const syncProtocol = 11;
-
 interface Subscription {
   readonly id: number;
   readonly link: NodeLink | undefined;
@@ -44,7 +42,6 @@ export class SyncRounds {
     const { id, link } = this.#subscription;
     this.#isInFlight = false;
     if (link === undefined || this.#waiting.size === 0) return;
-    if (link.protocol < syncProtocol) return this.giveUp();
     this.#isInFlight = true;
     link.send({ type: "sync", id, round: ++this.#round });
   }

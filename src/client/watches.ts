@@ -21,7 +21,6 @@ import type {
   SyncedMessage,
   WatchEndMessage,
 } from "../wire/messages.ts";
-import { searchAdvice } from "./call-errors.ts";
 import { catalogueEntry, encodeInput, isQuery } from "./call-preparation.ts";
 import { LatestValue } from "./latest-value.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -277,7 +276,7 @@ export class Watches {
     session.link = undefined;
     const { partition } = session.target;
     if (!isPassing(end)) {
-      session.values.end({ error: refusal(session.target, end, link) });
+      session.values.end({ error: refusal(session.target, end) });
       return;
     }
     session.problem = end.message;
@@ -357,23 +356,14 @@ function checkQuery(entry: CatalogueEntry, query: unknown): void {
   );
 }
 
-function refusal(target: WatchTarget, end: WatchEndMessage, link: NodeLink): LatticeError {
+function refusal(target: WatchTarget, end: WatchEndMessage): LatticeError {
   const { functionName, key, field } = target;
   const { reason = end.message } = end;
   const details = { function: functionName, key, reason, data: end.data && decodeValue(end.data) };
   const what = `${functionName}/${key} ${field === "" ? "watch" : `watch of ${field}`}`;
-  if (field === broadcastsOperation && link.protocol < 9) {
-    const message = `${what}: ${link.node} runs a release without broadcasts; upgrade it`;
-    return new LatticeError("incompatible", message, details);
-  }
-  if (target.isStateless && link.protocol < 11 && end.code === "invalid_argument") {
-    const message = `${what}: upgrade every node, then run \`latticework upgrade finish\``;
-    return new LatticeError("failed_precondition", message, details);
-  }
-  const advice = searchAdvice(field, end.code, link.protocol);
   // A node that forwards the watch has named it already.
   const message = end.message.startsWith(what) ? end.message : `${what}: ${end.message}`;
-  return new LatticeError(end.code, message + advice, details);
+  return new LatticeError(end.code, message, details);
 }
 
 /**

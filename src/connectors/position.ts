@@ -1,11 +1,8 @@
-/**
- * Version 0.2.0 cannot parse the details that the JetStream adapter adds to its positions. A source
- * therefore stores a position both with and without them, so that nodes of either version can take over.
- */
+/** A source stores its position both with and without the details that the JetStream adapter adds. */
 
 /**
- * In a position string, separates the basic read position from extra details that version 0.2.0
- * cannot parse. Adapters must also accept a position without the details.
+ * In a position string, separates the basic read position from extra details. Adapters must also
+ * accept a position without them, which is what version 0.2.0 has stored.
  */
 export const detailsMark = "\u001e+";
 

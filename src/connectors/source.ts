@@ -92,8 +92,7 @@ const state = {
   /** The position after which reading continues; "" starts at the oldest message. */
   position: crdt.register(""),
   /**
-   * The read position, including adapter details that version 0.2.0 cannot parse. It is stale if a
-   * 0.2.0 node has since changed `position`.
+   * The read position with its adapter's details. It is stale if `position` has changed without it.
    */
   detailedPosition: crdt.register(""),
   /**

@@ -45,8 +45,6 @@ export interface ConnectorPort {
   isOutdated(): boolean;
   /** Refuses the call with `overloaded`, so that its sender retries it later. */
   overloaded(why: string): never;
-  /** The cluster format. Only sinks that were defined with a copy of 0.6.0 or earlier ask for it. */
-  readonly format: { readonly current: number; require(format: 10 | 11, what: string): void };
   /** Publishes the connector's status to operators once the run is committed. */
   report(news: ConnectorNews): void;
 }

@@ -188,8 +188,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    *
    * @returns the timer's id
    * @throws LatticeError `not_found` for an unknown handler, `invalid_argument` for an invalid time,
-   *   calendar or id, `too_large` for an oversized input, `overloaded` beyond 256 timers,
-   *   `failed_precondition` for `cron` until an upgrade from 0.7.0 is finished
+   *   calendar or id, `too_large` for an oversized input, `overloaded` beyond 256 timers
    * @example
    * ```ts
    * import { defineFunction } from "latticework";

@@ -11,10 +11,7 @@ import { timerDelayMsMax } from "./timers.ts";
  * never starts with "(".
  */
 export const expireOperation = "(onExpire)";
-/**
- * The call that is kept for a failed `onExpire`. It has a name of its own, because versions before
- * 0.7.0 would run `expireOperation` on any state.
- */
+/** The call that is kept for a failed `onExpire`. */
 export const expireAgainOperation = "(onExpire-again)";
 
 /** Validates the argument of `ctx.expireIn`. @throws LatticeError `invalid_argument` */

@@ -56,8 +56,8 @@ export interface KeyExample {
 export interface Surveyed {
   readonly impact?: readonly Impact[];
   /**
-   * The findings of the type `mistyped`. They never fail a check, and are kept out of `impact`
-   * because older commands cannot print them. Absent if there is nothing to say.
+   * The findings of the type `mistyped`. They never fail a check, so they are not in `impact`.
+   * Absent if there is nothing to say.
    */
   readonly types?: readonly Impact[];
 }

@@ -32,7 +32,7 @@ export interface EntitySummary {
   /** Whether the entity keeps failed sends for an operator, or has dropped some. */
   readonly hasFailedSends: boolean;
   readonly hasPendingSends: boolean;
-  /** Whether a restore or an import has yet to fill the entity. Version 0.3.0 ignores this flag. */
+  /** Whether a restore or an import has yet to fill the entity. */
   readonly isReserved: boolean;
 }
 

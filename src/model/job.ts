@@ -28,19 +28,13 @@ export interface JobPlan {
   readonly nodes: readonly NodeCode[];
 }
 
-/** A node's answer once it has listed the keys on which a job's handler is to run. */
-export interface JobListing {
-  /** False or absent if a node of 0.4.0 takes part, which also visits keys that are created later. */
-  readonly isListed?: boolean;
-}
-
 /** The code that a member of the cluster runs for a function. */
 export interface NodeCode {
   readonly node: NodeId;
   /** 0 if the node lacks the function; absent if it does not answer. */
   readonly version?: number;
   readonly migrates?: boolean;
-  /** How often the node has gone back to a lower version. Nodes of 0.4.0 do not report it. */
+  /** How often the node has gone back to a lower version. It is absent if the node does not answer. */
   readonly rollbackCount?: number;
 }
 

@@ -25,7 +25,7 @@ export interface SeenPosition {
  * - `confirmed`: its partition's position is the end of the log, on a primary that a majority has confirmed.
  *
  * A label looks like a position before the first term, of a partition that the reply lists anyway. So
- * older versions ignore it, and `newestPositions` drops it. Losing a label is always safe.
+ * `newestPositions` drops it. Losing a label is always safe.
  */
 export type Label = "searched" | "confirmed";
 

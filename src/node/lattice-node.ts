@@ -446,12 +446,11 @@ export class LatticeNode {
   }
 
   get #transfer(): Reading & Writing {
-    const { partitions, registry, caller, format, clusterClock, expiryNow, foundation } =
-      this.#parts;
+    const { partitions, registry, caller, clusterClock, expiryNow, foundation } = this.#parts;
     const { platform } = foundation;
     const now = (): number => clusterClock.read(platform.clock.now());
     const { cuts, loads } = this.backups;
-    return { partitions, registry, caller, format, platform, now, expiryNow, cuts, loads };
+    return { partitions, registry, caller, platform, now, expiryNow, cuts, loads };
   }
 
   /**

@@ -36,9 +36,6 @@ import { BackgroundAsks } from "../runtime/outbox/background-asks.ts";
 import { OutboxDelivery } from "../runtime/outbox/outbox-delivery.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
-import { ClusterFormat } from "../runtime/cluster/cluster-format.ts";
-import { UpgradeTime } from "../runtime/cluster/upgrade-time.ts";
-import { featuresOf } from "../runtime/cluster/format-stage.ts";
 import { FirstCopies } from "../runtime/cluster/first-copies.ts";
 import { GenerationFence } from "../runtime/cluster/generation.ts";
 import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
@@ -100,8 +97,6 @@ export class NodeParts {
   readonly addresses: AddressCache;
   readonly peers: PeerStatusTable;
   readonly links: Links;
-  readonly format: ClusterFormat;
-  readonly upgrade: UpgradeTime;
   readonly fence: GenerationFence;
   readonly silentLinks: SilentLinkDetector;
   readonly stalledLinks: StalledLinkDetector;
@@ -186,11 +181,6 @@ export class NodeParts {
     this.clockMonitor = this.#makeClockMonitor();
     this.replicationWatch = this.#makeReplicationWatch();
     this.links = this.#makeLinks();
-    this.format = new ClusterFormat({
-      ...foundation,
-      links: this.links,
-      buggify: settings.buggify,
-    });
     this.peers = new PeerStatusTable(
       this.self,
       () => platform.clock.now(),
@@ -255,7 +245,6 @@ export class NodeParts {
     operations.addAll(
       serveProbes((sender, id, probe) => this.callsByPeer.get(sender)?.follow(id, probe) ?? null),
     );
-    this.upgrade = this.#makeUpgradeTime();
     const later = { turns: () => this.turns, server: () => this.calls };
     const { watches } = foundation;
     this.caller = new NodeCaller({ ...this.#around(), clusterClock, watches, ...later });
@@ -350,8 +339,6 @@ export class NodeParts {
       cluster,
       partitionCount,
       members: disk.owner?.members ?? [],
-      ...this.format.stages,
-      upgrade: this.upgrade.stored,
     };
     await disk.begin({ ...owner, lives: [...lives, identity.boot] }, this.#wiring.diskEvents(this));
   }
@@ -480,15 +467,10 @@ export class NodeParts {
       local: () => this.#local(),
       judgeHello: (peer) => this.cluster.judgeHello(peer),
       refuseOrigin: (peer, features) => this.#refuseOrigin(peer, features),
-      admit: (greeting) => {
-        const { node, features } = greeting;
-        const refused =
-          this.stalledLinks.refusalFor(node) ??
-          this.#refuseOrigin(node, features) ??
-          this.format.admit(greeting);
+      admit: (peer, features) => {
+        const refused = this.stalledLinks.refusalFor(peer) ?? this.#refuseOrigin(peer, features);
         if (refused !== undefined) return refused;
         this.fence.admitted(features);
-        this.upgrade.admitted(greeting);
         return undefined;
       },
       acceptClient: (channel, hello, known) => this.clients.accept(channel, hello, known),
@@ -508,22 +490,6 @@ export class NodeParts {
       this.#announceAll();
     };
     return new GenerationFence({ platform, disk, links, partitions, isAlone, resumed });
-  }
-
-  #makeUpgradeTime(): UpgradeTime {
-    const { identity, platform, disk } = this.foundation;
-    const { clusterNow, cluster, links, requests } = this;
-    return new UpgradeTime({
-      self: identity.id,
-      boot: identity.boot,
-      clock: platform.clock,
-      clusterNow,
-      cluster,
-      links,
-      requests,
-      operations: this.hooks.operations,
-      disk,
-    });
   }
 
   #watchMemory(): MemoryPressureMonitor {
@@ -629,7 +595,6 @@ export class NodeParts {
       watchedCalls: () => this.hooks.watchedCalls,
       moves: this.running,
       background: this.background,
-      upgrade: this.upgrade,
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {
@@ -790,13 +755,8 @@ export class NodeParts {
   }
 
   #local(): LocalIdentity {
-    const { format, fence, hooks } = this;
-    const features = [
-      ...featuresOf(format.stages),
-      ...fence.features,
-      ...this.upgrade.features,
-      ...(hooks.keeper?.features ?? []),
-    ];
+    const { fence, hooks } = this;
+    const features = [...fence.features, ...(hooks.keeper?.features ?? [])];
     return { cluster: this.settings.cluster, node: this.foundation.identity, features };
   }
 

@@ -1,7 +1,7 @@
 /** Gathers a node's status from its parts and its features. */
 import { secretsName } from "../features/search/cursor-keys/key-store.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
-import { newestFormat, version } from "../model/version.ts";
+import { protocol, version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { KeysStatus, NodeFigures, NodeStatus } from "./status.ts";
@@ -23,8 +23,7 @@ export function statusOf(
     address: identity.address,
     cluster: parts.settings.cluster,
     version,
-    format: parts.format.current,
-    newestFormat,
+    protocol,
     ready: life.ready,
     leaving: life.leaving,
     members: [...parts.cluster.members.values()].map((member) => ({

@@ -11,17 +11,10 @@ export interface NodeStatus {
   readonly boot: number;
   readonly address: string;
   readonly cluster: string;
-  /**
-   * The version of Latticework on this node. Nodes of version 0.1.0 report neither this nor
-   * `format`.
-   */
-  readonly version?: string;
-  /**
-   * The version of the cluster's data format. It is at least 12 on nodes of this version.
-   */
-  readonly format?: number;
-  /** The newest cluster format that this node knows. Nodes before version 0.3.0 do not report it. */
-  readonly newestFormat?: number;
+  /** The version of Latticework on this node. */
+  readonly version: string;
+  /** The number of the protocol that this node speaks. All nodes of a cluster have the same. */
+  readonly protocol: number;
   /** Whether the node serves: the cluster exists, and at least `minNodes` nodes are alive. */
   readonly ready: boolean;
   readonly leaving: boolean;
@@ -123,8 +116,8 @@ export interface NodeStatus {
   readonly full: boolean;
   /** The number of entities that this node holds, as owner or primary. */
   readonly entities: number;
-  /** Where those entities are kept. Nodes before version 0.3.0 do not report it. */
-  readonly keys?: KeysStatus;
+  /** Where those entities are kept. */
+  readonly keys: KeysStatus;
   /** The node's reads of cold keys. It is absent unless the node has the option `coldKeys`. */
   readonly coldReads?: ColdReadStatus;
   /**
@@ -207,11 +200,8 @@ export interface UndefinedFunction {
 
 export interface MemberState {
   readonly id: string;
-  /**
-   * The boot id, which distinguishes the member's process from others with the same node id. Nodes
-   * of version 0.1.0 do not report it.
-   */
-  readonly boot?: number;
+  /** The boot id, which distinguishes the member's process from others with the same node id. */
+  readonly boot: number;
   readonly address: string;
   readonly status: MemberStatus;
   readonly leaving: boolean;

@@ -6,7 +6,6 @@ import type { Step, TaskEnd } from "../definition/tasks.ts";
 import type { DampingRules } from "../membership/flap-damping.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { ReplicationMessage } from "../wire/replication-messages.ts";
-import type { Format } from "./cluster/format-steps.ts";
 
 /** One attempt of a task's step, about to run. */
 export interface StepSite {
@@ -25,16 +24,6 @@ export interface Buggify {
   readonly onUnstoredEnd?: ((token: string, end: TaskEnd) => void) | undefined;
   /** How long a task that only waits stays in memory before it is suspended. */
   readonly taskIdleMs?: number | undefined;
-  /**
-   * The cluster format that empty nodes start in, as if an upgrade from it were unfinished. It must
-   * not be below the oldest format.
-   */
-  readonly format?: Format | undefined;
-  /**
-   * Overrides the oldest format that nodes run in, so that a test can take a later step through its
-   * stages. No feature waits for such a step.
-   */
-  readonly oldestFormat?: Format | undefined;
   /** The rules that keep partitions away from a node that restarts too often. */
   readonly damping?: DampingRules | undefined;
   /** The size of the pieces in which a copy of a partition is sent. */

@@ -13,8 +13,6 @@ import type { NodeCaller } from "./calls/node-caller.ts";
 import type { NodeRequests } from "./calls/node-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import type { ClusterDriver } from "./cluster/cluster-driver.ts";
-import type { ClusterFormat } from "./cluster/cluster-format.ts";
-import type { UpgradeTime } from "./cluster/upgrade-time.ts";
 import type { GenerationFence } from "./cluster/generation.ts";
 import type { Routes } from "./cluster/routes.ts";
 import type { EventPublisher } from "./diagnostics/event-publisher.ts";
@@ -138,12 +136,6 @@ export interface Runtime extends TurnServices {
   /** Looks for a node of the cluster at an address. */
   readonly dial: (address: string) => void;
   readonly fence: Pick<GenerationFence, "generation" | "genesis" | "heldAt" | "begin" | "resume">;
-  /**
-   * The cluster's format version. It restricts what may be stored and sent, so that members running
-   * an older release can still read it.
-   */
-  readonly format: Pick<ClusterFormat, "current" | "require" | "speaks" | "stages" | "inherit">;
-  readonly upgrade: Pick<UpgradeTime, "endedAt" | "saved" | "inherit">;
   readonly clients: Pick<
     ClientSessions,
     "isConnected" | "push" | "hasRoom" | "announceLeaving" | "close"

@@ -20,7 +20,6 @@ import type { Platform } from "../platform/platform.ts";
 import { Backlog, type Group } from "./backlog.ts";
 import { Cleaning } from "./cleaning.ts";
 import { isFull, storageFailure } from "./failure.ts";
-import { firstVersion } from "./format.ts";
 import { findLogs, findSegments, partOf, removeLeftovers } from "./log-folders.ts";
 import type { ReadOutcome, RecordKind, RecordVisitor } from "./records.ts";
 import { newMarker, recover, reread, type LogPlace, type Rereader } from "./recovery.ts";
@@ -128,7 +127,6 @@ export class DiskLog {
    * log that a newer release wrote.
    */
   #isRead = false;
-  #version = firstVersion;
   #mark = 0;
   #lastAddress = -Infinity;
   /** Records up to this sequence number are written without waiting for `lingerMs`. */
@@ -170,8 +168,7 @@ export class DiskLog {
     try {
       await folder.hold();
       const recovery = await recover({ folder, platform, segmentBytes, visit, progress, onDamage });
-      const { outcome, cleaning, synced, place, lastGroup, version = 0 } = recovery;
-      this.#version = Math.max(this.#version, version);
+      const { outcome, cleaning, synced, place, lastGroup } = recovery;
       this.#cleaning = cleaning;
       this.#synced = synced;
       if (place === undefined) {
@@ -310,14 +307,6 @@ export class DiskLog {
   }
 
   /**
-   * Raises the log's format version. Once the next record is on disk, older releases refuse this
-   * log, which cannot be undone.
-   */
-  raiseVersion(version: number): void {
-    this.#version = Math.max(this.#version, version);
-  }
-
-  /**
    * Writes the records appended so far without waiting for `lingerMs`, because a caller is waiting.
    */
   hurry(): void {
@@ -427,7 +416,6 @@ export class DiskLog {
       synced: this.#synced,
       segmentBytes,
       ...place,
-      version: () => this.#version,
     });
     return this.#writer;
   }

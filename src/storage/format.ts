@@ -10,13 +10,13 @@
  * reader find groups after a damaged one, and keeps user data from passing for a group.
  */
 import { crc32 } from "node:zlib";
+import { storedFormats } from "../model/version.ts";
 
 /**
- * The newest version of the log format. All versions have the same layout; the number only keeps an
- * earlier release from opening a log whose records it may not understand.
+ * The version of the log format. All versions have the same layout; the number only keeps an earlier
+ * release from opening a log whose records it may not understand.
  */
-export const formatVersion = 6;
-export const firstVersion = 1;
+export const formatVersion = storedFormats.folder;
 
 const magic = Buffer.from("lattice\n");
 export const markerBytes = 8;
@@ -27,10 +27,10 @@ const headerCrcAt = markerAt + markerBytes;
 /** The size of a segment's header, whose layout must be the same in all format versions. */
 export const segmentHeaderBytes = headerCrcAt + crcBytes;
 
-export function segmentHeader(marker: Buffer, version: number): Buffer {
+export function segmentHeader(marker: Buffer): Buffer {
   const header = Buffer.alloc(segmentHeaderBytes);
   header.set(magic);
-  header.writeUInt32LE(version, versionAt);
+  header.writeUInt32LE(formatVersion, versionAt);
   header.set(marker, markerAt);
   header.writeUInt32LE(crc32(header.subarray(0, headerCrcAt)), headerCrcAt);
   return header;

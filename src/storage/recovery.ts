@@ -41,8 +41,6 @@ export interface Recovery {
    * previous process may have died before syncing it.
    */
   readonly lastGroup?: Group | undefined;
-  /** The format version of the existing log, if writing continues in that log. */
-  readonly version?: number;
 }
 
 /** The folder and group number at which writing to a log continues. */
@@ -91,11 +89,11 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
   }
 
   cleaning.abandonImages();
-  const { isTorn, lastGroup, marker, nextGroup, nextAddress, version } = found;
+  const { isTorn, lastGroup, marker, nextGroup, nextAddress } = found;
   synced.end = nextAddress;
   const place = { path, exists: true, marker, nextGroup, nextAddress };
   const outcome = { type: isTorn ? "torn" : "whole" } as const;
-  return { outcome, cleaning, synced, place, lastGroup, version };
+  return { outcome, cleaning, synced, place, lastGroup };
 }
 
 async function replay(

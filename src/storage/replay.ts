@@ -46,8 +46,6 @@ export type ReplayOutcome =
       readonly nextGroup: number;
       readonly nextAddress: number;
       readonly marker: Buffer;
-      /** The highest format version among the log's segments. */
-      readonly version: number;
     }
   | { readonly type: "damaged"; readonly problem: string }
   | { readonly type: "newer"; readonly version: number };
@@ -116,7 +114,7 @@ export class Replay {
     }
     const lastGroup = await this.#readLast();
     const [nextGroup, nextAddress, marker] = [this.#nextGroup, this.#nextAddress, this.#marker];
-    return { type: "read", isTorn, lastGroup, nextGroup, nextAddress, marker, version };
+    return { type: "read", isTorn, lastGroup, nextGroup, nextAddress, marker };
   }
 
   /**

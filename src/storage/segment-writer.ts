@@ -29,14 +29,11 @@ export interface SegmentWriterOptions {
   /** Whether the log's folder exists. If not, the first write creates it. */
   readonly exists: boolean;
   readonly marker: Buffer;
-  /** Returns the format version to write. A change starts a new segment. */
-  readonly version: () => number;
 }
 
 interface OpenSegment {
   readonly file: AppendedFile;
   readonly segment: Segment;
-  readonly version: number;
 }
 
 export class SegmentWriter {
@@ -62,13 +59,12 @@ export class SegmentWriter {
     const startedAt = clock.now();
     const buffers = [groupHeader(marker, number, records), ...records];
     const last = this.#open;
-    const version = this.#options.version();
     const isRenewed = ({ firstGroup }: Segment): boolean =>
       firstGroup < cleaning.renewedFrom && cleaning.renewedFrom <= number;
     const goesOn =
-      last?.version === version && last.segment.bytes < segmentBytes && !isRenewed(last.segment);
-    if (!goesOn) buffers.unshift(segmentHeader(marker, version));
-    const { file, segment } = goesOn ? last : await this.#begin(number, version);
+      last !== undefined && last.segment.bytes < segmentBytes && !isRenewed(last.segment);
+    if (!goesOn) buffers.unshift(segmentHeader(marker));
+    const { file, segment } = goesOn ? last : await this.#begin(number);
     await file.write(buffers);
     await file.sync();
     for (const { length } of buffers) segment.bytes += length;
@@ -93,7 +89,7 @@ export class SegmentWriter {
     await last?.file.close();
   }
 
-  async #begin(firstGroup: number, version: number): Promise<OpenSegment> {
+  async #begin(firstGroup: number): Promise<OpenSegment> {
     const { folder, cleaning } = this.#options;
     await this.close();
     if (!this.#exists) {
@@ -103,7 +99,7 @@ export class SegmentWriter {
     }
     const segment = cleaning.addSegment(firstGroup, 0);
     const file = await folder.create(this.#pathOf(segment) + partEnding);
-    this.#open = { segment, file, version };
+    this.#open = { segment, file };
     return this.#open;
   }
 

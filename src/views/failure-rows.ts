@@ -9,7 +9,6 @@ import type {
   PendingWork,
   RefusedSendView,
   RefusedView,
-  ResolveProgress,
   SendView,
   TimerView,
 } from "./views.ts";
@@ -127,12 +126,6 @@ export function listTitle(noun: string, count: number, shownCount: number): stri
   return shownCount < count ? `${all}, the first ${shownCount} shown` : all;
 }
 
-/** The footnotes that say what a list of refused sends leaves out. */
-export function refusedNotes(view: RefusedView): readonly string[] {
-  const grants = `Not shown: ${counted(view.hiddenCount, "send")} from keys that you are not allowed to list.`;
-  return [...(view.hiddenCount > 0 ? [grants] : []), ...uncoveredNotes(view)];
-}
-
 /** A footnote on the nodes or partitions that a list does not cover. Empty if it covers all. */
 export function uncoveredNotes(
   view: Pick<RefusedView, "notReported" | "missingPartitions">,
@@ -144,15 +137,10 @@ export function uncoveredNotes(
   ];
 }
 
-/** Describes the progress of redelivering or discarding, as in "redelivered 5 of 9 sends". */
-export function progressText(verb: string, { count, total }: ResolveProgress): string {
-  return `${verb} ${count.toLocaleString("en-US")} of ${counted(total, "send")}`;
-}
-
 /** A footnote that names the nodes that did not report. Empty if there are none. */
 export function notReportedNotes(nodes: readonly string[]): readonly string[] {
   if (nodes.length === 0) return [];
-  return [`${nodes.join(", ")}: not reported (no answer, or an older version).`];
+  return [`${nodes.join(", ")}: not reported (no answer).`];
 }
 
 /** The message that explains why a key's pending work could not be reported. */

@@ -1,9 +1,9 @@
 /** What a function's fields hold, as far as their kinds and initial values tell. */
 export interface FieldTypes {
   readonly fields: Readonly<Record<string, FieldType>>;
-  /** The `json` fields that hold arrays. Nodes of 0.4.0 do not report them. */
+  /** The `json` fields that hold arrays. */
   readonly arrays?: readonly string[];
-  /** The `json` fields that hold bytes. Nodes of 0.7.0 do not report them. */
+  /** The `json` fields that hold bytes. */
   readonly bytes?: readonly string[];
   /**
    * The entries of `fields` that lie within a record, such as `profile.name`, with both parts of

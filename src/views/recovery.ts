@@ -22,8 +22,6 @@ export interface Recovery {
   /** The number of unique values that two keys now have, and descriptions of the first few. */
   readonly duplicateCount: number;
   readonly duplicates: readonly string[];
-  /** Whether nodes of an older release have kept some subscriptions from being mended. */
-  readonly mayLackFollowers?: boolean;
   /** The numbers of the earlier releases whose code is lost. */
   readonly lostReleases?: readonly number[];
   /** The number of partitions that still have no owner. */
@@ -79,10 +77,6 @@ function lossesOf(recovery: Recovery): string[] {
   if (duplicateCount > 0)
     lines.push(
       `${counted(duplicateCount, "unique value")} had been taken by another key since, which the log lists too: ${recovery.duplicates.join("; ")}.`,
-    );
-  if (recovery.mayLackFollowers === true)
-    lines.push(
-      "Some nodes run an older release or have no direct link, so keys may no longer hear what they follow: have them call ctx.unfollow and ctx.follow.",
     );
   if (recovery.lostReleases !== undefined)
     lines.push(

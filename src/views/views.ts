@@ -25,7 +25,6 @@ export interface Views {
    * The `ctx.send` calls that were permanently refused. Append `/{function}` or `/{function}/{key}`
    * to the path to filter by sender.
    */
-  readonly refused: RefusedView;
   readonly quarantine: QuarantineView;
   readonly usage: UsageView;
   /** The pending work of a key, at `/admin/inspect/{function}/{key}`. */
@@ -57,13 +56,6 @@ export interface Overview extends Percentiles {
   readonly savedAside?: readonly Remark[];
   /** The progress of the indexes that a deploy or rollback waits for, if any. It does not affect `healthy`. */
   readonly deployBuild?: Remark;
-  /** The version of the cluster's data format. Older nodes do not report it. */
-  readonly format?: number;
-  /**
-   * Advice on the next step of an unfinished upgrade. An unfinished upgrade does not make the
-   * cluster unhealthy.
-   */
-  readonly upgrade?: Remark;
   /**
    * The number of permanently refused `ctx.send` calls that nodes report. Such calls do not make
    * the cluster unhealthy unless some are dropped.
@@ -71,8 +63,8 @@ export interface Overview extends Percentiles {
   readonly refusedSendCount: number;
   /** How many older refusals their keys have dropped. It is absent if there are none. */
   readonly evictedRefusalCount?: number;
-  /** The number of tasks that wait for missing code. Nodes before 0.3.0 do not report it. */
-  readonly stuckTaskCount?: number;
+  /** The number of tasks that wait for missing code. */
+  readonly stuckTaskCount: number;
   /** The counts of tasks by kind, absent if there are none. Failed ones do not affect `healthy`. */
   readonly tasks?: readonly TaskKindView[];
   /** The nodes whose tasks are missing from the counts. Absent if there are none. */
@@ -196,7 +188,7 @@ export interface NodeView extends Partial<NodeNumbers> {
    * report that it may have failed, or announces a change.
    */
   readonly incarnation: number;
-  /** Where the node keeps its keys. Nodes before 0.3.0 do not report it. */
+  /** Where the node keeps its keys. It is absent if the node does not answer. */
   readonly storage?: StorageView;
 }
 
@@ -463,40 +455,20 @@ export interface OverrunView {
   readonly sender?: string | undefined;
   /** The number of consecutive missed deadlines. */
   readonly missCount: number;
-  /** The time since the last missed deadline. Older nodes do not report it. */
+  /** The time since the last missed deadline. */
   readonly sinceMissMs?: number | undefined;
   readonly deadlineMs: number;
 }
 
-/** The maximum page size (`limit`) when listing refused sends. */
-export const refusedPageMax = 500;
-
+/** What `doctor` knows of the cluster's refused sends. */
 export interface RefusedView {
-  /** The total number of refused sends on all pages, including those hidden from the requester. */
+  /** The number of refused sends, including those hidden from the requester. */
   readonly count: number;
-  /**
-   * The number of sends omitted because the requester lacks permission to list the keys that sent
-   * them.
-   */
-  readonly hiddenCount: number;
-  /** The refused sends on this page, oldest first. */
-  readonly sends: readonly RefusedSendView[];
-  /** The cursor to pass as `after` for the next page. Absent on the last page. */
-  readonly next?: string | undefined;
+  /** The oldest of them that the requester may see. */
+  readonly oldest: RefusedSendView | undefined;
   /** The number of partitions left out because their primary did not report or has no majority. */
   readonly missingPartitions: number;
   readonly notReported: readonly string[];
-}
-
-/** One step of redelivering or discarding all refused sends. */
-export interface ResolveProgress {
-  /** The number of sends handled so far. */
-  readonly count: number;
-  readonly total: number;
-  /** The sends that this step has handled. */
-  readonly sends: readonly { readonly sender: string; readonly ids: readonly string[] }[];
-  /** The first reasons why sends may be left. Only the last step has this list. */
-  readonly problems?: readonly string[];
 }
 
 /** A call made with `ctx.send`. Its input is absent if the requester may not see it. */
@@ -551,10 +523,10 @@ export interface PendingWork {
   /** The key's oldest unanswered sends, at most 100. */
   readonly sends: readonly SendView[];
   readonly refused: readonly RefusedSendView[];
-  /** The number of refused sends, of which `refused` lists the oldest. Older nodes list them all. */
-  readonly refusedCount?: number;
-  /** The key's unfinished tasks, oldest first. Older nodes do not report them. */
-  readonly tasks?: readonly PendingTaskView[];
+  /** The number of refused sends, of which `refused` lists the oldest. */
+  readonly refusedCount: number;
+  /** The key's unfinished tasks, oldest first. */
+  readonly tasks: readonly PendingTaskView[];
 }
 
 export interface PendingTaskView {

@@ -50,7 +50,7 @@ export function applyDifference(base: Value | undefined, difference: Value): Val
 }
 
 /**
- * Whether a diff is within the nesting limit for values, which is all that clients up to 0.7.0 decode.
+ * Whether a diff is within the nesting limit for values.
  * A diff nests deeper than the values that it compares, so it can exceed the limit even if they do not.
  */
 export function canTravel(difference: Value): boolean {

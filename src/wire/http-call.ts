@@ -8,10 +8,7 @@ import type { FailureMessage, ReplyMessage } from "./messages.ts";
 
 /** The path below `/fn/`. No function can have this name. */
 export const httpCallPath = ":call";
-/**
- * Follows that path if the token is in `Lattice-Authorization`. Nodes before 0.6.0 ignore that header,
- * so they must refuse the request, or they would run the call as a guest's.
- */
+/** May follow that path in a request whose token is in `Lattice-Authorization`, and changes nothing. */
 export const movedTokenSegment = "token";
 export const httpCallType = "application/vnd.latticework.call";
 /** The type of an answer that has taken longer than `beatMs`: spaces, then the outcome in base64. */
@@ -43,15 +40,14 @@ export interface HttpAttempt extends Omit<CallTerms, "kind"> {
   readonly number: number;
   readonly endsAt: number;
   readonly ageTime: number;
-  /** Is the same in a call's copies, even while `ageTime` is 0. Clients before 0.7.0 then send "". */
+  /** Is the same in a call's copies, even while `ageTime` is 0. */
   readonly ageId: string;
   readonly retry: boolean;
   readonly degradedAllowed: boolean;
-  /** How often the node is to show that it is still working. Nodes before 0.6.0 never do. */
+  /** How often the node is to show that it is still working. */
   readonly beatMs?: number | undefined;
   /**
    * Asks for only a sample of a large answer, because an earlier request may still be downloading it.
-   * Nodes before 0.7.0 ignore this field.
    */
   readonly takesSample?: boolean | undefined;
   /** Differs in every request, so that no cache has an answer for it. Nodes ignore it. */

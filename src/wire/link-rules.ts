@@ -17,11 +17,8 @@ export interface LinkRules extends NameLimits {
   readonly frameBytesMax: number;
   /** The size in bytes at which a sender ends the current frame and starts a new one. */
   readonly sealBytes: number;
-  /**
-   * For each message type's numeric code, the first protocol version in which this link accepts
-   * that type; 255 means never.
-   */
-  readonly acceptedSince: Uint8Array;
+  /** Has a 1 at the numeric code of each message type that this link accepts. */
+  readonly accepted: Uint8Array;
 }
 
 const kibibyte = 1024;
@@ -67,33 +64,20 @@ const answersToClients: readonly MessageType[] = [
   "synced",
 ];
 
-/** The protocol version that introduced each newer message between clients and nodes. */
-const newWithClients = {
-  echo: 8,
-  time: 8,
-  credentials: 8,
-  renew: 8,
-  sync: 11,
-  synced: 11,
-  inspect: 12,
-  inspected: 12,
-  large: 15,
-};
-
 const betweenNodes = {
   messageBytesMax: clientLimits.nodeFrameBytesMax - frameSlackBytes,
   frameBytesMax: clientLimits.nodeFrameBytesMax,
   sealBytes,
   namesMax: 4096,
   nameBytesMax: 512,
-  acceptedSince: accepting(nodeMessages),
+  accepted: accepting(nodeMessages),
 };
 
 export const linkRules: Readonly<Record<LinkKind, LinkRules>> = {
   greeting: {
     ...betweenNodes,
     kind: "greeting",
-    acceptedSince: accepting(["hello", "welcome", "refused", "goodbye"]),
+    accepted: accepting(["hello", "welcome", "refused", "goodbye"]),
   },
   "from-client": {
     kind: "from-client",
@@ -102,12 +86,12 @@ export const linkRules: Readonly<Record<LinkKind, LinkRules>> = {
     sealBytes,
     namesMax: 128,
     nameBytesMax: 160,
-    acceptedSince: accepting(clientMessages, newWithClients),
+    accepted: accepting(clientMessages),
   },
   "to-client": {
     ...betweenNodes,
     kind: "to-client",
-    acceptedSince: accepting(answersToClients, newWithClients),
+    accepted: accepting(answersToClients),
   },
   control: {
     ...betweenNodes,
@@ -120,15 +104,8 @@ export const linkRules: Readonly<Record<LinkKind, LinkRules>> = {
   bulk: { ...betweenNodes, kind: "bulk" },
 };
 
-/**
- * Builds the `acceptedSince` table of a link that accepts these message types.
- * @param since the protocol version that introduced each newer message
- */
-function accepting(
-  types: readonly MessageType[],
-  since: Partial<Record<MessageType, number>> = {},
-): Uint8Array {
-  const versions = new Uint8Array(256).fill(255);
-  for (const type of types) versions[messageCodes[type]] = since[type] ?? 0;
-  return versions;
+function accepting(types: readonly MessageType[]): Uint8Array {
+  const accepted = new Uint8Array(256);
+  for (const type of types) accepted[messageCodes[type]] = 1;
+  return accepted;
 }

@@ -33,7 +33,6 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   membership: 48,
   replication: 49,
   disk: 50,
-  format: 51,
   generation: 52,
   behind: 53,
   padding: 54,

@@ -39,7 +39,6 @@ export type Message =
   | SyncMessage
   | SyncedMessage
   | DiskMessage
-  | FormatMessage
   | GenerationMessage
   | { readonly type: "membership"; readonly message: MembershipMessage }
   | {
@@ -68,34 +67,6 @@ export interface DiskMessage {
  * Whether a node persists its data. `fails` means that it has a disk but cannot write to it now.
  */
 export type DiskState = "none" | "works" | "fails";
-
-/**
- * The stages of an upgrade from one cluster format to the next, in order
- * (`runtime/cluster/format-stage.ts`).
- */
-export const formatStages = ["fresh", "upgrading", "promised", "native", "finished"] as const;
-export type FormatStage = (typeof formatStages)[number];
-
-export interface FormatStages {
-  /** How far the node is in the upgrade from cluster format 8 to 9. */
-  readonly stage: FormatStage;
-  /** How far the node is in the upgrade from cluster format 9 to 10. */
-  readonly stage10: FormatStage;
-  /** How far the node is in the upgrade from cluster format 10 to 11. */
-  readonly stage11: FormatStage;
-  /** How far the node is in the upgrade from cluster format 11 to 12. */
-  readonly stage12: FormatStage;
-  /** How far the node is in the upgrade from cluster format 12 to 13. */
-  readonly stage13: FormatStage;
-}
-
-/**
- * Reports a node's progress in upgrading the cluster format. It is sent first on a new link, and on
- * every change.
- */
-export interface FormatMessage extends FormatStages {
-  readonly type: "format";
-}
 
 /**
  * Identifies a cluster that has a bucket, or was restored from a backup or an export
@@ -133,8 +104,7 @@ export interface ClusterSettings {
 /** First message of the dialling side of every connection. */
 export interface HelloMessage {
   readonly type: "hello";
-  readonly protocolMin: number;
-  readonly protocolMax: number;
+  readonly protocol: number;
   readonly features: readonly string[];
   readonly channel: ChannelName;
   readonly cluster: string;
@@ -149,16 +119,12 @@ export interface NodeIdentity extends MemberIdentity {
 /** Accepts a connection's `hello`. A client then also receives a full `table`. */
 export interface WelcomeMessage {
   readonly type: "welcome";
-  readonly protocol: number;
   readonly features: readonly string[];
   readonly cluster: string;
   readonly node: NodeIdentity;
-  /** The id as which `auth` has admitted a client. Never set it before `principalProtocol`. */
+  /** The id as which `auth` has admitted a client. */
   readonly principal?: string;
 }
-
-/** The first protocol version in which `welcome` tells a client who it is. */
-export const principalProtocol = 12;
 
 /** Gives a client the cluster time, which it needs to set the expiry of its calls. */
 export interface TimeMessage {
@@ -183,12 +149,6 @@ export interface RenewMessage {
 
 /** A client lists this feature in its `hello` if its credentials follow. */
 export const credentialsFeature = "credentials";
-
-/**
- * A client lists this feature in its `hello` if it may be unable to reach other nodes. The node must
- * then forward the client's watches, as well as its calls, unless a watch says otherwise.
- */
-export const stayingFeature = "staying";
 
 /**
  * A node lists this feature in its `welcome` if the client's request had no cookies. Scripts cannot
@@ -230,7 +190,7 @@ export interface RefusedMessage {
 /** Last message before an intended close, so that it is not taken for a crash. */
 export interface GoodbyeMessage {
   readonly type: "goodbye";
-  /** Why the connection is closing. Clients of protocol 7 send `done` instead of `closed`. */
+  /** Why the connection is closing. */
   readonly reason: "leaving" | "duplicate_link" | "idle" | "closed" | "done";
 }
 
@@ -253,8 +213,6 @@ export interface LargeMessage {
   readonly bytes: number;
 }
 
-/** The first protocol version in which nodes announce large frames. */
-export const largeProtocol = 15;
 /** A client's link is given the time that its data needs at this speed. A larger frame is announced. */
 export const slowLinkBytesPerSecond = 16 * 1024;
 
@@ -387,9 +345,6 @@ export interface InspectedMessage {
   readonly hasNoEffect: boolean;
 }
 
-/** The first protocol version that has `inspect`. */
-export const inspectProtocol = 12;
-
 /**
  * The routing table that a node sends to a client: in full on connecting, and afterwards only the
  * changes. Each partition's owners are given as indexes into `members`. The first is the current
@@ -519,7 +474,7 @@ export interface WatchMessage {
   readonly principal?: string | undefined;
   /** The watcher's rate limit. If it is absent or 0, there is no limit. */
   readonly maxUpdatesPerSecond?: number | undefined;
-  /** Whether a node that does not serve the key forwards the watch. If absent, `stayingFeature` decides. */
+  /** Whether a node that does not serve the key forwards the watch. */
   readonly forward?: boolean | undefined;
 }
 

@@ -164,7 +164,7 @@ export type PartitionMessage =
       readonly sync: boolean;
       /**
        * Whether the answer waits for disks anyway, so that the follower may send its receipt
-       * together with `synced`. It implies `sync`, and is dropped on links below protocol 15.
+       * together with `synced`. It implies `sync`.
        */
       readonly defersAck: boolean;
     }
@@ -186,7 +186,7 @@ export type PartitionMessage =
    * partial snapshot; `undefined` requests a full one.
    */
   | { readonly type: "need"; readonly term: Term; readonly have: StreamPosition | undefined }
-  /** Announces a `digest` of the position that was just sent. It needs protocol 13. */
+  /** Announces a `digest` of the position that was just sent. */
   | {
       readonly type: "compare";
       readonly term: Term;
@@ -335,7 +335,7 @@ export interface ReplicationMessage {
   }[];
   /**
    * The batch's sequence number. If it is present, the receiver is asked to acknowledge the batch
-   * with a single `Receipt`. It rises with each numbered batch of the sender. Since protocol 9.
+   * with a single `Receipt`. It rises with each numbered batch of the sender.
    */
   readonly batch?: number;
   readonly receipt?: Receipt;

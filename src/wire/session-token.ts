@@ -10,7 +10,7 @@
  * entry takes about eight characters. The code is kept small, because browsers load it with the
  * client.
  *
- * The list of processes may hold marks, which versions before 0.8.0 take for unused processes. It
+ * The list of processes may hold marks. It
  * begins with `*` if the token is partial. An entry is not `settled` if a `?` comes just before its process.
  */
 import { LatticeError } from "../model/error.ts";

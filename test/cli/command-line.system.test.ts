@@ -26,16 +26,6 @@ test("help describes every command, or the one that it is given", async () => {
   for (const verb of verbs) assert.equal(stdout.includes(verb.summary), verb.isHidden !== true);
 });
 
-test("the commands that `failed` has replaced are not listed, but have their own help", async () => {
-  assert.doesNotMatch((await runCli(["--help"])).stdout, /refused|redeliver/);
-  assert.doesNotMatch((await runCli(["help"])).stdout, /^ {2}(refused|redeliver) /m);
-  for (const name of ["refused", "redeliver"]) {
-    const { how, stdout } = await runCli([name, "--help"]);
-    assert.equal(how, 0);
-    assert.match(stdout, new RegExp(`^Usage: latticework ${name} .*replaced by .failed`, "s"));
-  }
-});
-
 test("the help of a command has its examples, and every example is of its command", async () => {
   const { how, stdout } = await runCli(["call", "--help"]);
   assert.equal(how, 0);

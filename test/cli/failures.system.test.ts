@@ -5,7 +5,7 @@ import { startNode } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import type { FailedView } from "../../src/views/failed-work.ts";
-import { refusedPageMax, type RefusedView } from "../../src/views/views.ts";
+import type { SweepProgress } from "../../src/views/task-views.ts";
 import { bank } from "../support/bank.ts";
 import { runCli } from "./cli-process.ts";
 
@@ -26,19 +26,13 @@ async function refusedCountIs(count: number): Promise<void> {
 test("the doctor names the transfer, and each command leads to the next on the same cluster", async () => {
   const doctor = await cli("doctor");
   assert.match(doctor.stdout, /✖ 1 refused send: .* → account\/bob deposit was refused: closed/);
-  assert.ok(doctor.stdout.includes(`latticework refused --node ${node.address}`));
+  assert.ok(doctor.stdout.includes(`latticework failed --node ${node.address}`));
   const status = await cli("status");
   assert.ok(status.stderr.includes(`latticework failed --node ${node.address}`), status.stderr);
   const { sender, id } = node.failedSends()[0]!;
   const retry = String.raw`latticework failed 'account/ann'\''s $(key)' --id ${id} --retry`;
   for (const { stderr } of [await cli("failed"), await cli("inspect", sender)])
     assert.ok(stderr.includes(retry), stderr);
-});
-
-test("the older command `refused` still lists the transfer", async () => {
-  const { stdout, stderr } = await cli("refused");
-  assert.match(stdout, /account\/bob +deposit +300 +failed_precondition +closed\n/);
-  assert.ok(stderr.includes(String.raw`latticework redeliver 'account/ann'\''s $(key)' `), stderr);
 });
 
 test("a message stays one line of text in the terminal", async () => {
@@ -65,35 +59,31 @@ test("a timer and a pending send are dropped by the ids that inspect shows", asy
   assert.match((await cli("inspect", name)).stdout, /No timers.*No pending sends.*1 refused/s);
 });
 
-test("one send is redelivered by its id, and never all by leaving the id out", async () => {
+test("one send is retried by its id, and never all by leaving the id out", async () => {
   const { sender, id } = node.failedSends()[0]!;
   const bob = node.get("account", "bob");
   await bob.reopen();
-  assert.equal((await cli("redeliver", sender)).how, 2);
-  assert.equal((await cli("redeliver", sender, id)).how, 0);
+  assert.equal((await cli("failed", sender, "--retry")).how, 2);
+  assert.equal((await cli("failed", sender, "--id", id, "--retry")).how, 0);
   await until("bob has the money", patienceMs, async () => (await bob.cents()) === 300);
 });
 
-test("more than a page is listed and discarded, but only with --yes", async () => {
-  const count = refusedPageMax + 1;
+test("many sends are retried and discarded, but only with --yes", async () => {
+  const count = 501;
   const senders = Array.from({ length: count }, (_, index) => node.get("account", `${index}`));
   await Promise.all(senders.map((sender) => sender.transfer({ to: "dan", cents: 1 })));
   await refusedCountIs(count);
-  const listed = await cli("refused", "--limit", "9999", "--json");
-  assert.equal((JSON.parse(listed.stdout) as RefusedView).sends.length, count);
-  const again = await cli("redeliver", "--all", "--json");
-  assert.deepEqual([again.how, again.stdout.match(/"redelivered"/g)?.length], [0, count]);
+  const again = await cli("failed", "--retry", "--all", "--json");
+  assert.deepEqual([again.how, (JSON.parse(again.stdout) as SweepProgress).count], [0, count]);
   await refusedCountIs(count);
-  assert.match((await cli("redeliver", "account/0", "--all")).stderr, /return to the list/);
-  await refusedCountIs(count);
-  assert.equal((await cli("discard", "", "--all", "--yes")).how, 2);
-  assert.equal((await cli("discard", "account", "--all")).how, 2);
+  assert.equal((await cli("failed", "", "--discard", "--all", "--yes")).how, 2);
+  assert.equal((await cli("failed", "account", "--discard", "--all")).how, 2);
   const pending = ["discard", "account/0", "--to", "account"];
   assert.equal((await cli(...pending)).how, 2);
-  assert.equal((await cli(...pending, "--all", "--yes")).how, 2);
+  assert.equal((await cli(...pending, "an-id", "--yes")).how, 2);
   assert.match((await cli(...pending, "--yes", "--json")).stdout, /"count": ?0/);
   assert.equal(node.failedSends().length, count);
-  assert.equal((await cli("discard", "account", "--all", "--yes")).how, 0);
+  assert.equal((await cli("failed", "account", "--discard", "--all", "--yes")).how, 0);
   assert.deepEqual(node.failedSends(), []);
 });
 
@@ -119,7 +109,7 @@ test("a stuck task is found, and canceled only with --yes", async () => {
 });
 
 test("failed work is paged, retried by its id, and discarded only with --yes", async () => {
-  await cli("discard", "--all", "--yes");
+  await cli("failed", "--discard", "--all", "--yes");
   for (const to of ["gus", "hal"]) await ann.transfer({ to, cents: 3 });
   await refusedCountIs(2);
   const first = await cli("failed", "--limit", "1");

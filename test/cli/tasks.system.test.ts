@@ -59,15 +59,15 @@ test("tasks are listed in pages, and one is shown with its steps", async () => {
 
 test("an unclear or unconfirmed order is refused", async () => {
   for (const rest of ["--retry", "--discard --all", "--retry --all --force", " --retry --all"])
-    assert.equal((await cli(`tasks ${rest}`)).how, 2, rest);
+    assert.equal((await cli(`failed ${rest}`)).how, 2, rest);
 });
 
 test("tasks are discarded, retried and forced", async () => {
   isDown = false;
-  assert.equal((await cli(`tasks order/${key} --id -a&1 --discard --yes`)).how, 0);
-  const { how, text } = await cli("tasks order --name pay --retry --all");
-  assert.match(text, /retried 1 of 2 tasks; 1 must be forced/);
+  assert.equal((await cli(`failed order/${key} --id task:-a&1 --discard --yes`)).how, 0);
+  const { how, text } = await cli("failed order --name pay --retry --all");
+  assert.match(text, /retried 1 of 2 items; 1 must be forced/);
   assert.equal(how, 1);
-  const forced = await cli("tasks --retry --all --force --yes --json");
+  const forced = await cli("failed --retry --all --force --yes --json");
   assert.deepEqual([forced.how, (JSON.parse(forced.stdout) as SweepProgress).count], [0, 1]);
 });

@@ -15,7 +15,7 @@ import { partitionOf } from "../../src/ring/partition.ts";
 import { announceLargeFrames } from "../../src/runtime/clients/large-frames.ts";
 import { MemoryNetwork } from "../../src/transport/memory-network.ts";
 import { MessageChannel } from "../../src/transport/message-channel.ts";
-import { agree, protocolMax } from "../../src/wire/agreement.ts";
+import { agree } from "../../src/wire/agreement.ts";
 import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
 import type {
   CallMessage,
@@ -140,8 +140,14 @@ export class FakeNode {
           channel.close(4412, "refused");
           return;
         }
-        const { protocol } = this.#cluster;
-        channel.send({ type: "welcome", protocol, features: [], cluster, node });
+        const principal = this.#cluster.principal?.();
+        channel.send({
+          type: "welcome",
+          features: [],
+          cluster,
+          node,
+          ...(principal && { principal }),
+        });
         channel.send(this.#cluster.table());
         announceLargeFrames(channel);
         this.channels.add(channel);
@@ -208,12 +214,12 @@ export interface FakeClusterOptions {
   readonly nodes?: readonly string[];
   readonly seed?: number;
   /** The version that the nodes speak. @default the newest */
-  readonly protocol?: number;
 }
 
 export class FakeCluster {
+  /** Names the user of each new connection. */
+  principal: (() => string) | undefined;
   readonly name = "shop";
-  readonly protocol: number;
   readonly time: VirtualTime;
   readonly network: MemoryNetwork;
   readonly nodes: readonly FakeNode[];
@@ -223,8 +229,7 @@ export class FakeCluster {
   #clients = 0;
 
   private constructor(options: FakeClusterOptions) {
-    const { nodes = ["a", "b", "c"], seed = 1, protocol = protocolMax } = options;
-    this.protocol = protocol;
+    const { nodes = ["a", "b", "c"], seed = 1 } = options;
     this.time = new VirtualTime({ seed });
     const { clock, timers, random } = this.time;
     this.network = new MemoryNetwork({ clock, timers, random });

@@ -15,26 +15,24 @@ function browserWorld(cluster: FakeCluster): ClientWorld {
   return { ...world, onDoubt: (look) => onDoubt(look, world.platform.timers, {}) };
 }
 
-for (const protocol of [7, 8]) {
-  test(`a dead connection that nobody tells of is given up, with nodes of version ${protocol}`, async () => {
-    const cluster = await FakeCluster.start({ protocol });
-    const client = await cluster.connect({}, browserWorld(cluster));
-    const reader = client.get("cart", "alice").watch()[Symbol.asyncIterator]();
-    const [a, b] = [cluster.node("a"), cluster.node("b")];
-    await cluster.until(() => a.watches.length === 1);
-    // It is there, and has nothing to tell: nobody takes that for death.
-    await cluster.time.sleep(300_000);
-    assert.deepEqual([a.watches.length, b.watches.length], [1, 0]);
-    cluster.network.cut("client", "a");
-    await cluster.until(() => b.watches.length === 1, 22_000);
-    const { id } = b.watches[0]!;
-    b.broadcast({ type: "snapshot", id, version: "v", degraded: false, value: Uint8Array.of(5) });
-    assert.deepEqual(await cluster.time.settled(reader.next()), { value: 5, done: false });
-    await cluster.time.settled(client.close());
-    cluster.network.healAll();
-    await assertQuiet(cluster);
-  });
-}
+test("a dead connection that nobody tells of is given up", async () => {
+  const cluster = await FakeCluster.start();
+  const client = await cluster.connect({}, browserWorld(cluster));
+  const reader = client.get("cart", "alice").watch()[Symbol.asyncIterator]();
+  const [a, b] = [cluster.node("a"), cluster.node("b")];
+  await cluster.until(() => a.watches.length === 1);
+  // It is there, and has nothing to tell: nobody takes that for death.
+  await cluster.time.sleep(300_000);
+  assert.deepEqual([a.watches.length, b.watches.length], [1, 0]);
+  cluster.network.cut("client", "a");
+  await cluster.until(() => b.watches.length === 1, 22_000);
+  const { id } = b.watches[0]!;
+  b.broadcast({ type: "snapshot", id, version: "v", degraded: false, value: Uint8Array.of(5) });
+  assert.deepEqual(await cluster.time.settled(reader.next()), { value: 5, done: false });
+  await cluster.time.settled(client.close());
+  cluster.network.healAll();
+  await assertQuiet(cluster);
+});
 
 test("a call without an answer is a reason to ask the node, and a slow handler is none to leave it", async () => {
   const cluster = await FakeCluster.start();

@@ -8,7 +8,6 @@ import { createTestCluster, type TestCluster } from "../../src/entry/testing.ts"
 import { onDoubt } from "../../src/platform/browser/on-doubt.ts";
 import { fastLink } from "../../src/transport/memory-pipe.ts";
 import type { Connection } from "../../src/transport/transport.ts";
-import { stayingFeature } from "../../src/wire/messages.ts";
 import { FakeCluster } from "./fake-node.ts";
 import { assertQuiet, refusal } from "./outcomes.ts";
 
@@ -168,27 +167,6 @@ for (const paused of ["a", "client"]) {
     await assertQuiet(cluster);
   });
 }
-
-test("with nodes of 0.7.0, later calls avoid a silent connection, and those in flight stay", async () => {
-  const cluster = await FakeCluster.start({ protocol: 14 });
-  const client = await cluster.connect({}, cluster.world("client"));
-  const handle = client.get("cart", "alice");
-  await cluster.time.settled(handle.total());
-  cluster.network.silence("client", "a");
-  const held = handle.visit();
-  await cluster.time.sleep(6_000);
-  await cluster.time.settled(handle.total());
-  assert.deepEqual(cluster.callLog, ["a total", "b total"]);
-  await cluster.time.settled(held);
-});
-
-test("nodes of 0.7.0 forward no watch of a direct client, which would stay forwarded for good", async () => {
-  const cluster = await FakeCluster.start({ protocol: 14 });
-  for (const direct of [true, false]) {
-    await cluster.connect({ direct });
-    assert.equal(cluster.node("a").features.includes(stayingFeature), !direct);
-  }
-});
 
 /** A page checks its connections regularly, and sees nothing of a frame until it is whole. */
 function pageOf(cluster: FakeCluster): ClientWorld {

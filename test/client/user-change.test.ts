@@ -7,7 +7,6 @@ import { createTestCluster } from "../../src/entry/testing.ts";
 import { scopeOf } from "../../src/stores/scope.ts";
 import { nextOf } from "../support/next-of.ts";
 import { FakeCluster } from "./fake-node.ts";
-import { refusal } from "./outcomes.ts";
 
 const show = defineFunction({
   watchState: true,
@@ -201,10 +200,11 @@ test("a document closes, and its unsaved edits are not saved as the next user", 
   assert.equal(await saved, "unauthenticated");
 });
 
-/** A client with a new JWT for each connection, at a node that does not tell who it is. */
-async function stageOfOldNode(t: TestContext) {
-  const cluster = await FakeCluster.start({ nodes: ["a"], protocol: 11 });
+/** A client with a new JWT for each connection, at a node that names its subject as the user. */
+async function stageWithTokens(t: TestContext) {
+  const cluster = await FakeCluster.start({ nodes: ["a"] });
   const claims = { sub: "ann", jti: 0, name: "~~~???" };
+  cluster.principal = () => claims.sub;
   const auth = () => {
     claims.jti += 1;
     return `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.signature`;
@@ -218,18 +218,8 @@ async function stageOfOldNode(t: TestContext) {
   return { cluster, client, reconnectAs };
 }
 
-test("with nodes of 0.4.0, the subject of a JWT tells users apart", async (t) => {
-  const { cluster, client, reconnectAs } = await stageOfOldNode(t);
-  reconnectAs("ann");
-  await cluster.time.settled(client.get("cart", "a").visit());
-  reconnectAs("bob");
-  assert.equal((await refusal(cluster, client.get("cart", "a").visit())).code, "unauthenticated");
-  assert.deepEqual(cluster.callLog, ["a visit"]);
-  assert.equal(client.status().principal, "bob");
-});
-
 test("a loop over keys does not go on as the next user", async (t) => {
-  const { cluster, client, reconnectAs } = await stageOfOldNode(t);
+  const { cluster, client, reconnectAs } = await stageWithTokens(t);
   cluster.node("a").answer = () => FakeCluster.value({ items: ["k"], hasMore: true });
   const next = nextOf(client.keys("cart", { limit: 10 }));
   await cluster.time.settled(next());

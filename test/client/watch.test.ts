@@ -236,11 +236,3 @@ test("a sync is answered only by a round that began after it, and after the last
   await reader.return?.();
   assert.equal(await cluster.time.settled(last, 10), false);
 });
-
-test("a node of the last release is not asked to sync", async () => {
-  const cluster = await FakeCluster.start({ protocol: 10 });
-  const watch = (await cluster.connect()).get("cart", "alice").watch();
-  watch[Symbol.asyncIterator]();
-  assert.equal(await cluster.time.settled(watch.sync(), 100), false);
-  assert.deepEqual(cluster.node("a").other, []);
-});

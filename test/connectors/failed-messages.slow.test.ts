@@ -232,8 +232,8 @@ test("status and doctor show each kind of problem, and refused shows the message
     assert.match(text, /1 key of out cannot publish: busy call out\/away skip/);
     assert.match(text, /out\/bad has undelivered messages: .* call out\/bad resend/);
   }
-  const { sends } = await cluster.settled(refusedOf(node, anybody, { sender: "" }));
-  assert.equal(sends[0]?.input, '"odd"');
+  const { oldest } = await cluster.settled(refusedOf(node, anybody));
+  assert.equal(oldest?.input, '"odd"');
 });
 
 test("messages whose id is missing do not share one", async (t) => {

@@ -44,9 +44,9 @@ async function read<T>(page: string): Promise<T> {
 
 test("status, functions and usage are what the node itself says", async () => {
   await first.get("cart", "ann").add();
-  const { members, cluster, version, format } = await read<NodeStatus>("status");
+  const { members, cluster, version, protocol } = await read<NodeStatus>("status");
   assert.deepEqual([members.length, cluster], [2, "default"]);
-  assert.deepEqual([version, format], [ownPackage().version, 13]);
+  assert.deepEqual([version, protocol], [ownPackage().version, 16]);
   assert.deepEqual(await read("functions"), [
     {
       name: "cart",
@@ -82,7 +82,6 @@ test("what cannot be is refused with what can", async () => {
     ["import?replace-before=now", "POST", 400, /must be a time such as/],
     ["drain", "GET", 405, /use POST/],
     ["upgrade/finish", "GET", 405, /use POST/],
-    ["upgrade", "POST", 404, /upgrade\/finish/],
     [`forget/${second.id}`, "POST", 409, /./],
     ["forget/nobody", "POST", 404, /nobody/],
   ] as const) {

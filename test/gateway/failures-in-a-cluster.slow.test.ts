@@ -1,12 +1,10 @@
-/** The views of failures stay true while nodes come, go, or run an older version. */
+/** The views of failures stay true while nodes come and go. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
 import { defineFunction } from "../../src/definition/define-function.ts";
-import { failedSendsFeature } from "../../src/features/failed-sends/feature.ts";
 import { doctorOf } from "../../src/gateway/views/doctor.ts";
-import { failuresOf } from "../../src/gateway/views/failures.ts";
-import { refusedOf } from "../../src/gateway/views/refused.ts";
+import { gatherRefused } from "../../src/gateway/views/refused.ts";
 import { anybody } from "../../src/runtime/clients/access.ts";
 import { reportOf, type Topic } from "../../src/node/reports/reports.ts";
 import type { RefusedSendView } from "../../src/views/views.ts";
@@ -40,8 +38,12 @@ async function refusing(): Promise<VirtualCluster> {
   return cluster;
 }
 
-function page(cluster: VirtualCluster, after?: string) {
-  return cluster.settled(refusedOf(cluster.node("a"), anybody, { sender: "", after, limit: "7" }));
+async function page(cluster: VirtualCluster, after?: string) {
+  const wanted = { sender: "", after };
+  const { found, ...view } = await cluster.settled(
+    gatherRefused(cluster.node("a"), anybody, wanted, 7),
+  );
+  return { ...view, sends: found.map(({ send }) => send), next: found[6]?.cursor };
 }
 
 async function allPages(cluster: VirtualCluster): Promise<readonly RefusedSendView[]> {
@@ -86,23 +88,6 @@ test("a node without a majority says that its list is incomplete", async () => {
   assert.ok(missingPartitions > 0 && count < total);
   const { findings } = await cluster.settled(doctorOf(cluster.node("a"), anybody));
   assert.match(findings.at(-1)!.what, /not reported/);
-  await cluster.end();
-});
-
-test("a node of the first release is not reported, and is asked nothing that it takes for a defect", async () => {
-  const cluster = await refusing();
-  const { parts } = cluster.node("c");
-  const { operations } = parts.hooks;
-  const failedSends = parts.feature(failedSendsFeature)!.index;
-  const get = operations.get.bind(operations);
-  operations.get = (name) => (name === "(inquire)" ? undefined : get(name));
-  const { count, notReported } = await page(cluster);
-  assert.deepEqual([count, notReported], [total - failedSends.count, ["c"]]);
-  const failures = await cluster.settled(failuresOf(cluster.node("a"), anybody, ""));
-  assert.deepEqual(failures.notReported, ["c"]);
-  const { findings } = await cluster.settled(doctorOf(cluster.node("a"), anybody));
-  assert.ok(findings[0]!.isGood);
-  assert.match(findings.at(-1)!.what, /\(c: not reported\)/);
   await cluster.end();
 });
 

@@ -4,6 +4,7 @@ import { after, test } from "node:test";
 import { startNode, type Credentials, type Grant } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
+import type { FailedView } from "../../src/views/failed-work.ts";
 import type { Views } from "../../src/views/views.ts";
 import { bank, hostileText } from "../support/bank.ts";
 
@@ -34,14 +35,16 @@ function ask(path: string, who: string, method = "GET"): Promise<Response> {
   return fetch(`${node.address.replace("ws:", "http:")}/admin/${path}`, { method, headers });
 }
 
-async function view<N extends keyof Views>(name: N, rest = "", who = "ops"): Promise<Views[N]> {
+type Pages = Views & { failed: FailedView };
+
+async function view<N extends keyof Pages>(name: N, rest = "", who = "ops"): Promise<Pages[N]> {
   const answer = await ask(name + rest, who);
   assert.equal(answer.status, 200);
-  return (await answer.json()) as Views[N];
+  return (await answer.json()) as Pages[N];
 }
 
 async function refusedCountIs(count: number): Promise<void> {
-  await until(`${count} refused`, patienceMs, async () => (await view("refused")).count === count);
+  await until(`${count} refused`, patienceMs, async () => (await view("failed")).count === count);
 }
 
 test("refusals and errors are counted apart, and many refusals do not displace an error", async () => {
@@ -74,7 +77,7 @@ test("each grant reveals its part of keys, messages, exceptions and inputs, and 
     hiddenMessage: "pin-4711 is wrong",
     hiddenInput: '\\"pin-4711\\"',
   };
-  const paths = ["failures", "failures/account", "refused", "doctor", "timeline"];
+  const paths = ["failures", "failures/account", "failed", "doctor", "timeline"];
   const seenBy = async (who: string): Promise<string[]> => {
     const all = [...paths, "inspect/account/ann", "inspect/vault/ann"];
     const texts = await Promise.all(all.map(async (path) => (await ask(path, who)).text()));
@@ -86,13 +89,13 @@ test("each grant reveals its part of keys, messages, exceptions and inputs, and 
   assert.deepEqual(await seenBy("lister"), ["sender", "target"]);
   assert.deepEqual(await seenBy("reader"), ["sender", "target", "message", "input"]);
   assert.deepEqual(await seenBy("ops"), ["sender", "target", "message", "thrown", "hiddenMessage"]);
-  const { count, hiddenCount, sends } = await view("refused", "", "ann");
-  assert.deepEqual([count, hiddenCount, sends.map(({ target }) => target)], [2, 1, ["account"]]);
+  const { count, hiddenCount, items } = await view("failed", "", "ann");
+  assert.deepEqual([count, hiddenCount, items.map(({ target }) => target)], [2, 1, ["account"]]);
 });
 
 test("the doctor names a refused send, and the cluster stays healthy", async () => {
   const finding = async (who: string) =>
-    (await view("doctor", "", who)).findings.find(({ command }) => command?.[0] === "refused");
+    (await view("doctor", "", who)).findings.find(({ command }) => command?.[0] === "failed");
   const { isGood, what } = (await finding("ops"))!;
   assert.equal(isGood, false);
   assert.equal(
@@ -129,18 +132,18 @@ test("requests without the grant, or with a wrong name, are refused", async () =
   for (const [request, who, status] of [
     ["GET failures", "client", 403],
     ["GET failures/acount", "ops", 404],
-    ["GET refused/acount", "ops", 404],
-    ["GET refused/account/bob", "ann", 403],
-    ["GET refused?limit=0", "ops", 400],
-    ["GET refused?after=x", "ops", 400],
+    ["GET failed/acount", "ops", 404],
+    ["GET failed/account/bob", "ann", 403],
+    ["GET failed?limit=0", "ops", 400],
+    ["GET failed?after=x", "ops", 400],
     ["GET inspect/account/bob", "ann", 403],
     ["GET inspect/vault/ann", "reader", 403],
     ["GET inspect/account", "ops", 400],
-    ["GET redeliver/account/ann?id=1-1", "ops", 405],
-    ["POST redeliver/account/ann?id=1-1", "reader", 403],
+    ["GET retry-failed/account/ann?id=1-1", "ops", 405],
+    ["POST retry-failed/account/ann?id=1-1", "reader", 403],
     ["POST discard/account/ann?id=1-1", "reader", 403],
-    ["POST redeliver/account/ann?id=1-1", "ops", 404],
-    ["POST redeliver/account/ann", "ops", 400],
+    ["POST retry-failed/account/ann?id=1-1", "ops", 404],
+    ["POST retry-failed/account/ann", "ops", 400],
     ["POST discard/account?id=1-1", "ops", 400],
     ["GET cancel/payout/ann?task=a2", "ops", 405],
     ["POST cancel/payout/ann?task=a2", "reader", 403],
@@ -155,10 +158,13 @@ test("requests without the grant, or with a wrong name, are refused", async () =
 });
 
 test("a refused send is sent again once, or dropped", async () => {
-  const [ann, eve] = (await view("refused")).sends;
+  const [ann, eve] = (await view("failed")).items;
   await node.get("account", "bob").reopen();
   for (const status of [200, 404]) {
-    assert.equal((await ask(`redeliver/account/ann?id=${ann!.id}`, "ops", "POST")).status, status);
+    assert.equal(
+      (await ask(`retry-failed/account/ann?id=${ann!.id}`, "ops", "POST")).status,
+      status,
+    );
   }
   const isPaid = async () => (await node.get("account", "bob").cents()) === 300;
   await until("bob has the money", patienceMs, isPaid);

@@ -114,7 +114,7 @@ test("tasks are counted, filtered and paged over all nodes, also after a crash",
     const page: TasksView = await get(`tasks?limit=5&after=${after}`);
     paged.push(...page.tasks.map(({ id }) => id));
     after = page.next;
-    await post("retry-tasks?all=true");
+    await post("retry-failed?all=true");
   }
   assert.deepEqual(
     paged,
@@ -122,7 +122,7 @@ test("tasks are counted, filtered and paged over all nodes, also after a crash",
   );
 
   cluster.crash("c");
-  const [partial, retried] = await Promise.all([get("tasks"), post("retry-tasks?all=true")]);
+  const [partial, retried] = await Promise.all([get("tasks"), post("retry-failed?all=true")]);
   assert.ok(partial.missingPartitions > 0);
   assert.match(retried.problems!.join(), /not reported/i);
   await cluster.time.sleep(30_000);
@@ -136,12 +136,12 @@ slowTest(
     await start("pay", 1, 250);
     await start("pay", 1, 100);
     await start("pay", 170, 10);
-    assert.equal((await post("retry-tasks?all=true")).count, 2_050);
+    assert.equal((await post("retry-failed?all=true")).count, 2_050);
     assert.equal(bank.attemptCount, 4_100);
     bank.isDown = false;
-    assert.equal((await post("retry-tasks/order/k0?all=true")).count, 360);
+    assert.equal((await post("retry-failed/order/k0?all=true")).count, 360);
     assert.deepEqual([bank.paid.length, new Set(bank.paid).size], [360, 360]);
-    assert.equal((await post("discard-tasks?all=true")).count, 1_690);
+    assert.equal((await post("discard-failed?all=true")).count, 1_690);
     assert.equal((await get("tasks")).count, 0);
   },
 );
@@ -151,11 +151,11 @@ test("a task that has undone its work is retried only by force", async () => {
   await start("book", 2);
   await start("pay", 1);
   bank.isDown = false;
-  await assert.rejects(post("retry-tasks/order/k0?id=t1"), /with force: the step undo/);
-  const { count, needForceCount } = await post("retry-tasks?all=true");
+  await assert.rejects(post("retry-failed/order/k0?id=task:t1"), /with force: the step undo/);
+  const { count, needForceCount } = await post("retry-failed?all=true");
   assert.deepEqual([count, needForceCount], [1, 2]);
-  await post("retry-tasks/order/k0?id=t1&force=true");
-  await post("retry-tasks?all=true&force=true");
+  await post("retry-failed/order/k0?id=task:t1&force=true");
+  await post("retry-failed?all=true&force=true");
   assert.deepEqual(bank.paid, ["t3", "t1", "t2"]);
 });
 
@@ -201,6 +201,6 @@ test("a misspelt filter is refused, instead of matching nothing or everything", 
   for (const query of ["name=pya", "status=dead", "olderThanMs=", "after=x", "limit=501"])
     await assert.rejects(get(`tasks?${query}`), { code: "invalid_argument" }, query);
   for (const query of ["", "all=true&nmae=pay", "all=true&status=stuck"])
-    await assert.rejects(post(`discard-tasks?${query}`), { code: "invalid_argument" }, query);
+    await assert.rejects(post(`discard-failed?${query}`), { code: "invalid_argument" }, query);
   await assert.rejects(get("tasks/odrer"), { code: "not_found" });
 });

@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import * as main from "latticework";
 import * as nodes from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
-import { newestFormat } from "../../src/model/version.ts";
+import { storedFormats } from "../../src/model/version.ts";
 import { program, runCli } from "../cli/cli-process.ts";
 import { buildRelease, lastRelease, releases } from "../support/last-release.ts";
 import { requires } from "../support/requires.ts";
@@ -28,9 +28,7 @@ async function load(commit: string): Promise<Version> {
 
 const today: Version = { ...main, ...nodes, cli: program };
 let last: Version;
-/** The last release that does not know cluster format 12. */
-let old: Version;
-let older: Version;
+let oldest: Version;
 const folder = mkdtempSync(path.join(tmpdir(), "backup-formats-"));
 after(() => rmSync(folder, { recursive: true }));
 
@@ -98,8 +96,7 @@ async function refuses(command: Version, node: Node, words: readonly string[], w
 describe("with earlier releases", requires("history"), () => {
   before(async () => {
     last = await load(lastRelease);
-    old = await load(releases["0.4.0"]);
-    older = await load(releases["0.3.0"]);
+    oldest = await load(releases["0.3.0"]);
   });
 
   test("this version restores a backup of the last release", async (t) => {
@@ -107,12 +104,11 @@ describe("with earlier releases", requires("history"), () => {
     await restores(today, await start(t, today), "from-last");
   });
 
-  test("earlier releases refuse a backup of today's format, whichever command brings it", async (t) => {
-    assert.equal(await save(today, await start(t, today), "today"), newestFormat);
-    for (const release of [older, old, last]) {
+  test("earlier releases refuse a backup of today's format", async (t) => {
+    assert.equal(await save(today, await start(t, today), "today"), storedFormats.backup);
+    for (const release of [oldest, last]) {
       const node = await start(t, release);
       await refuses(release, node, ["restore", "today"], /written by a later version/);
-      await refuses(today, node, ["restore", "today"], /later cluster format.*upgrade finish/);
       await refuses(
         release,
         node,
@@ -121,24 +117,5 @@ describe("with earlier releases", requires("history"), () => {
       );
     }
     await restores(today, await start(t, today), "today");
-  });
-
-  test("what an old command saves from today's nodes is restored only by today's nodes", async (t) => {
-    assert.equal(await save(old, await start(t, today), "by-old-command"), 2);
-    for (const release of [older, old])
-      await refuses(
-        release,
-        await start(t, release),
-        ["restore", "by-old-command"],
-        /unknown version/,
-      );
-    for (const command of [old, today])
-      await restores(command, await start(t, today), "by-old-command");
-  });
-
-  test("0.4.0 restores what today's command saves from its nodes", async (t) => {
-    assert.equal(await save(today, await start(t, old), "by-new-command"), 3);
-    for (const version of [old, today])
-      await restores(version, await start(t, version), "by-new-command");
   });
 });

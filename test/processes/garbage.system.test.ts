@@ -11,7 +11,7 @@ import { WebSocket } from "ws";
 import { NodeProcess } from "../../scripts/cluster/node-process.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { seededRandom } from "../../src/platform/seeded-random.ts";
-import { protocolMax, protocolMin } from "../../src/wire/agreement.ts";
+import { protocol } from "../../src/model/version.ts";
 import { LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
 import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
 import { callMessage, type CallChanges } from "../support/call-message.ts";
@@ -58,8 +58,7 @@ function noise(length: number): Uint8Array {
 
 const hello: HelloMessage = {
   type: "hello",
-  protocolMin,
-  protocolMax,
+  protocol,
   features: [],
   channel: "data",
   cluster: "",

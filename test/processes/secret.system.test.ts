@@ -7,7 +7,7 @@ import { startNode, type Logger, type Node, type NodeOptions } from "latticework
 import { WebSocket } from "ws";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import { protocolMax } from "../../src/wire/agreement.ts";
+import { protocol } from "../../src/model/version.ts";
 import { closeCodes } from "../../src/wire/close-codes.ts";
 import { LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
 import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
@@ -90,8 +90,7 @@ test("who says hello as a node without a proof learns nothing of the cluster", a
   const encoder = new LinkEncoder(nodeFrameLimits);
   encoder.write({
     type: "hello",
-    protocolMin: protocolMax,
-    protocolMax,
+    protocol,
     features: [],
     channel: "control",
     cluster: "guessed",

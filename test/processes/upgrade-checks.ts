@@ -2,19 +2,10 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { isThorough } from "../support/is-thorough.ts";
-import { versions, type Site } from "./upgrade-site.ts";
+import type { Site, Version } from "./upgrade-site.ts";
 
 export const partitionCount = 16;
 export const keys = Array.from({ length: 40 }, (_, at) => `{k${at}}`);
-
-/** Checks that clients of all versions connect, and read what was written before the upgrade. */
-export async function checkKept(site: Site): Promise<void> {
-  for (const each of versions) {
-    await using client = await site.connect(each);
-    assert.equal(await client.get("total", "kept").count(), 1, each);
-  }
-}
 
 /** Checks which deployed code answers, with enough keys to reach every node. */
 export async function checkEdition(site: Site, edition: string): Promise<void> {
@@ -34,13 +25,14 @@ export async function checkBank(site: Site): Promise<void> {
 }
 
 /**
- * Keeps a client of each version busy with calls, sends, timers, transactions and tasks, and types into
- * a document. One more task waits throughout.
- * @returns a function that ends the load. Its result checks that everything took effect exactly once
+ * Keeps clients of a release busy with calls, sends, timers, transactions and tasks, and types into a
+ * document. One more task waits throughout.
+ * @returns a function that ends the load, and leaves its background work unfinished. Its result
+ *   waits for that work in the upgraded cluster, and checks that everything took effect exactly once
  */
-export async function load(t: TestContext, site: Site, { hasTables }: { hasTables: boolean }) {
-  let client = await site.connect("new");
-  const callers = await Promise.all(versions.map((each) => site.connect(each)));
+export async function load(t: TestContext, site: Site, release: Version) {
+  let client = await site.connect(release);
+  const callers = await Promise.all([1, 2, 3, 4].map(() => site.connect(release)));
   const note = await client.open("note", "letter");
   const held = client.get("account", "held");
   await held.hold();
@@ -54,9 +46,9 @@ export async function load(t: TestContext, site: Site, { hasTables }: { hasTable
       state.typed += `${round} `;
       const calls = [caller.get("tally", key).add(), caller.get("account", key).save()];
       if (site.hasWallets) calls.push(caller.get("wallet", key).pay(`paid by ${key}`));
-      if (hasTables) calls.push(caller.get("journal", key).append(round));
+      calls.push(caller.get("journal", key).append(round));
       await Promise.all(calls).catch((error: unknown) => state.failures.push(error));
-      await pause(isThorough ? 120 : 480);
+      await pause(120);
     }
   });
   const effects = async () => ({
@@ -73,27 +65,30 @@ export async function load(t: TestContext, site: Site, { hasTables }: { hasTable
   });
   const check = async (): Promise<void> => {
     client = await site.connect("new");
+    await client.get("account", "held").proceed();
+    await site.until("all timers, sends and tasks are done", async () => {
+      const { calls, timers, sends, debits, tasks } = await effects();
+      const isBooked = (await client.get("account", "held").booked()) > 0;
+      return Math.min(timers, sends) >= calls && tasks >= debits && isBooked;
+    });
     for (const [name, count] of Object.entries(await effects())) {
       assert.equal(count, state.roundCount, `${count} ${name} in ${state.roundCount} rounds`);
     }
     assert.equal(await client.get("account", "held").booked(), 1);
     assert.equal(await client.get("note", "letter").body(), state.typed);
     const lines = await Promise.all(keys.map((key) => client.get("journal", key).lines()));
-    const rounds = hasTables ? [...Array(state.roundCount).keys()] : [];
+    const rounds = [...Array(state.roundCount).keys()];
     assert.deepEqual(
       lines.flat().sort((a, b) => a - b),
       rounds,
     );
   };
   return async () => {
+    await site.until("every key has been written", () => state.roundCount > keys.length);
     state.isBusy = false;
     await Promise.all([...loops, note.saved()]);
     assert.deepEqual(state.failures, []);
-    assert.equal(await held.proceed(), true);
-    await site.until("all timers, sends and tasks are done", async () => {
-      const { calls, timers, sends, debits, tasks } = await effects();
-      return Math.min(timers, sends) >= calls && tasks >= debits && (await held.booked()) > 0;
-    });
+    await Promise.all([client, ...callers].map((each) => each.close()));
     t.diagnostic(`${state.roundCount} rounds`);
     return check;
   };

@@ -1,12 +1,6 @@
 /** Sends that are under way when a cluster leaves the last release: each must take effect once. */
 import assert from "node:assert/strict";
-import path from "node:path";
 import { describe, test } from "node:test";
-import { compareWithCount } from "../../examples/flights/compare.ts";
-import { countFlights } from "../../examples/flights/count.ts";
-import type { Flight, Functions as Flights } from "../../examples/flights/functions.ts";
-import { readFlights } from "../../examples/flights/records.ts";
-import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { requires } from "../support/requires.ts";
 import { firstStuck, type Functions as Mail } from "./functions/upgraded-mail.ts";
 import { keys, partitionCount } from "./upgrade-checks.ts";
@@ -15,39 +9,6 @@ import { Site } from "./upgrade-site.ts";
 const letters = Array.from({ length: 2 * firstStuck }, (_, at) => at);
 
 describe("with the last release", requires("history"), () => {
-  test("a cluster goes up, back and up under the flights", async (t) => {
-    const site = await Site.open(t, { hasDisks: true, partitionCount });
-    await site.add("old", 0, 1, 2);
-    await site.succeed(
-      "old",
-      0,
-      "deploy",
-      path.join(repositoryRoot, "examples/flights/functions.ts"),
-    );
-    const client = await site.connect<Flights>("old");
-    const records = await readFlights();
-    const flown: Flight[] = [];
-    const upgrade = { isOver: false };
-    const callers = Array.from({ length: 16 }, async () => {
-      while (!upgrade.isOver) {
-        const flight = { ...records[flown.length % records.length]!, number: flown.length };
-        flown.push(flight);
-        await client.get("airport", flight.origin).depart(flight);
-      }
-    });
-    try {
-      for (const version of ["new", "old", "new"] as const) await site.replace(version, 0, 1, 2);
-    } finally {
-      upgrade.isOver = true;
-      await Promise.all(callers);
-    }
-
-    await site.sendsArrived();
-    const { lost, double, different } = await compareWithCount(client, countFlights(flown));
-    assert.deepEqual({ lost, double, different }, { lost: 0, double: 0, different: [] });
-    t.diagnostic(`${flown.length} flights`);
-  });
-
   test("sends that are pending in its folder, backup and bucket arrive once and in order", async (t) => {
     const options = { hasDisks: true, partitionCount, expectedTrouble: /inbox|send|deadline/ };
     const site = await Site.open(t, { ...options, hasBucket: true });

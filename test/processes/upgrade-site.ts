@@ -28,23 +28,14 @@ import type * as bank from "./functions/upgraded-bank.ts";
 import type { Attempt } from "./functions/upgraded-orders.ts";
 import type { wallet } from "./functions/upgraded-wallet.ts";
 
-/** The earlier releases, the last one, and this checkout. */
-export const versions = [
-  "prerelease",
-  "0.2.0",
-  "0.3.0",
-  "0.4.0",
-  "0.5.0",
-  "0.6.0",
-  "old",
-  "new",
-] as const;
-type Version = (typeof versions)[number];
+/** An earlier release, the last one, or this checkout. */
+export type Version = keyof typeof releases | "old" | "new";
 type Functions = bank.Functions & { wallet: typeof wallet };
 export type SiteClient = Client<Functions>;
-type Packages = Readonly<Record<Version, string>>;
 
 export interface SiteOptions {
+  /** The earlier release that the test runs, if it is not the last. */
+  readonly release?: Exclude<Version, "new">;
   readonly hasDisks: boolean;
   readonly hasBucket?: boolean;
   /** Whether deploys include `upgraded-wallet.ts`, which needs 0.5.0 or later. */
@@ -55,12 +46,10 @@ export interface SiteOptions {
   readonly expectedTrouble?: RegExp;
 }
 
-let packages: Promise<Packages> | undefined;
-
 export class Site {
   readonly #folder = mkdtempSync(path.join(tmpdir(), "latticework-upgrade-"));
   readonly #options: SiteOptions;
-  readonly #packages: Packages;
+  readonly #packages: ReadonlyMap<Version, string>;
   readonly #ports: readonly number[];
   readonly #launched: CliProcess[] = [];
   readonly #clients: Pick<SiteClient, "close">[] = [];
@@ -68,15 +57,23 @@ export class Site {
   /** The output of nodes that ended without being stopped. */
   readonly #ended: string[] = [];
 
-  private constructor(options: SiteOptions, built: Packages, ports: readonly number[]) {
+  private constructor(
+    options: SiteOptions,
+    built: ReadonlyMap<Version, string>,
+    ports: readonly number[],
+  ) {
     this.#options = options;
     this.#packages = built;
     this.#ports = ports;
-    for (const version of versions) writeProject(path.join(this.#folder, version), built[version]);
+    for (const [version, folder] of built) writeProject(path.join(this.#folder, version), folder);
   }
 
   static async open(t: TestContext, options: SiteOptions): Promise<Site> {
-    const site = new Site(options, await (packages ??= buildPackages()), await pickPorts(4));
+    const site = new Site(
+      options,
+      await buildPackages(options.release ?? "old"),
+      await pickPorts(4),
+    );
     t.after(async () => {
       await Promise.all(site.#clients.map((client) => client.close()));
       for (const child of site.#launched) child.signal("SIGKILL");
@@ -107,12 +104,12 @@ export class Site {
     }
   }
 
-  /** Restarts nodes with another version, one at a time. */
-  async replace(version: Version, ...which: readonly number[]): Promise<void> {
-    for (const at of which) {
-      assert.equal((await this.stop(at)).how, 0);
-      await this.add(version, at);
-    }
+  /** Stops all nodes at once, and starts them with another version. */
+  async restartAll(version: Version, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
+    const all = [...this.#nodes.keys()];
+    await Promise.all(all.map((at) => this.stop(at, signal)));
+    for (const at of all) this.start(version, at, this.joining(...all));
+    await this.whole(all[0]!);
   }
 
   /** Launches a node that must run until it is stopped. */
@@ -137,9 +134,15 @@ export class Site {
     return others.flatMap((at) => ["--join", this.#address(at)]);
   }
 
-  stop(at: number, signal: NodeJS.Signals = "SIGTERM"): Promise<Ended> {
+  /** Stops counting a node as part of the cluster, and returns its process. */
+  release(at: number): CliProcess {
     const node = this.#nodes.get(at)!;
     this.#nodes.delete(at);
+    return node;
+  }
+
+  stop(at: number, signal: NodeJS.Signals = "SIGTERM"): Promise<Ended> {
+    const node = this.release(at);
     node.signal(signal);
     return node.ended;
   }
@@ -170,7 +173,7 @@ export class Site {
     version: Version,
     only?: number,
   ): Promise<Client<F>> {
-    const entry = pathToFileURL(path.join(this.#packages[version], "dist/entry/client.js"));
+    const entry = pathToFileURL(path.join(this.#packages.get(version)!, "dist/entry/client.js"));
     const library = (await import(entry.href)) as { connect: typeof connect };
     const direct = only === undefined;
     const nodes = (direct ? [...this.#nodes.keys()] : [only]).map((at) => this.#address(at));
@@ -241,19 +244,19 @@ export class Site {
   }
 
   #spawn(version: Version, words: readonly string[]): CliProcess {
-    const file = path.join(this.#packages[version], "dist/entry/cli.js");
+    const file = path.join(this.#packages.get(version)!, "dist/entry/cli.js");
     const child = new CliProcess(words, { file, cwd: path.join(this.#folder, version) });
     this.#launched.push(child);
     return child;
   }
 }
 
-async function buildPackages(): Promise<Packages> {
-  const built = versions.map(async (version) => {
-    if (version === "new") return [version, repositoryRoot];
-    return [version, await buildRelease(version === "old" ? lastRelease : releases[version])];
-  });
-  return Object.fromEntries(await Promise.all(built)) as Packages;
+async function buildPackages(release: Exclude<Version, "new">): Promise<Map<Version, string>> {
+  const earlier = await buildRelease(release === "old" ? lastRelease : releases[release]);
+  return new Map([
+    [release, earlier],
+    ["new", repositoryRoot],
+  ]);
 }
 
 /** Writes a user's project that has the functions, and one version of the package installed. */

@@ -1,23 +1,15 @@
-/** Up to 0.7.0, nodes and clients stored and sent the trace of zeros that a tracer gives when it records nothing. */
+/** Up to 0.7.0, nodes stored the trace of zeros that a tracer gives when it records nothing. */
 import assert from "node:assert/strict";
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
-import { trace } from "@opentelemetry/api";
-import type { connect } from "latticework/client";
 import { startNode, type Node } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { runCli } from "../cli/cli-process.ts";
-import {
-  functionsThat,
-  nodeOptions,
-  recordNothing,
-} from "../node/data-folders/zero-traces/functions.ts";
-import { buildRelease, releases } from "../support/last-release.ts";
-import { requires } from "../support/requires.ts";
+import { functionsThat, nodeOptions } from "../node/data-folders/zero-traces/functions.ts";
 
 const functions = functionsThat({ isOpen: true });
 const options = { ...nodeOptions, functions };
@@ -61,15 +53,4 @@ test("a backup with traces of zeros is restored whole", async (t) => {
   const { how, stderr } = await runCli(words);
   assert.equal(how, 0, stderr);
   await assertWhole(node);
-});
-
-test("a client of 0.7.0 that sends a trace of zeros is served", requires("history"), async (t) => {
-  const entry = path.join(await buildRelease(releases["0.7.0"]), "dist/entry/client.js");
-  const old = (await import(pathToFileURL(entry).href)) as { connect: typeof connect };
-  await using node = await startNode(options);
-  recordNothing();
-  t.after(() => trace.disable());
-  await using client = await old.connect<typeof functions>({ nodes: [node.address] });
-  await client.get("account", "ann").pay("bob");
-  assert.equal(await client.get("account", "ann").balance(), -10);
 });

@@ -139,8 +139,6 @@ export interface Scenario {
   readonly crossingAskCount: number;
   /** Bursts of subscriptions whose timers, expiries, tasks and sends await calls of other keys. */
   readonly renewalBurstCount: number;
-  /** If set, the cluster begins in an older format, and finishes its upgrade after this time. */
-  readonly upgradeAfterMs: number | undefined;
   /** If set, the run ends with the loss of all owners of a partition. */
   readonly loss: LossScenario | undefined;
   readonly durationMs: number;
@@ -417,7 +415,6 @@ function drawScenario(seed: number): Scenario {
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     renewalBurstCount: seededRandom(seed, "renewal bursts")() < renewalShare ? 4 : 0,
-    upgradeAfterMs: drawUpgrade(seededRandom(seed, "upgrade")),
     loss: drawLoss(seededRandom(seed, "loss")),
     durationMs: 48_000 + randomBelow(random, 12_000),
     callTimeoutMs: 2_000 + randomBelow(random, 12_000),
@@ -572,10 +569,6 @@ function drawFlowBursts(random: Random): number {
 
 function drawTableBursts(random: Random): number {
   return random() < 0.7 ? 0 : 30 + randomBelow(random, 30);
-}
-
-function drawUpgrade(random: Random): number | undefined {
-  return random() < 0.8 ? undefined : random() * 40_000;
 }
 
 /** Only the fraction lets a few keys fill their function's window, so that its cursor falls behind. */

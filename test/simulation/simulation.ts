@@ -64,7 +64,6 @@ import { TransferCalls } from "./workload/transfer-calls.ts";
 import { transferFunctions } from "./workload/transfer-functions.ts";
 import { judgeTransfers } from "./judges/transfer-judge.ts";
 import { UniqueCalls } from "./workload/unique-calls.ts";
-import { armUpgrade, beforeUpgrade } from "./workload/upgrade.ts";
 import { authByName, connectUsers, WatchedCalls } from "./workload/watched-calls.ts";
 import { watchedFunctions } from "./workload/watched-functions.ts";
 import { judgeTasks } from "./judges/task-judge.ts";
@@ -219,7 +218,6 @@ class Simulation {
       buggify: {
         ...scenario.buggify,
         checksAll: true,
-        ...(scenario.upgradeAfterMs !== undefined && beforeUpgrade),
         losesBatch: () => lost.next(),
       },
       logger: (node) => recordingLogger(node, records, () => cluster.time.now),
@@ -320,7 +318,6 @@ class Simulation {
       this.#renewals.start({ cluster: this.#cluster, who: workload.protectedClient, faults });
       this.#deploys?.start();
       this.#bucket?.start();
-      armUpgrade(this.#cluster, this.#scenario);
       this.#lost.begin();
       faults.start();
       observer.start();

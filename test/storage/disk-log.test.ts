@@ -7,7 +7,7 @@ import { VirtualFolder } from "../../src/platform/virtual/virtual-folder.ts";
 import type { VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 import { DiskLog, logSizes } from "../../src/storage/disk-log.ts";
-import { formatVersion } from "../../src/storage/format.ts";
+import { formatVersion, segmentHeaderBytes } from "../../src/storage/format.ts";
 import { ofNode, type RecordKind } from "../../src/storage/records.ts";
 import { Registers, smallSizes } from "./registers.ts";
 
@@ -219,26 +219,35 @@ test("a log of a later version is left as it is", async () => {
   }
 });
 
-test("a log keeps its first version until that is raised, and the raised one for ever", async () => {
-  const stage = new Stage();
-  const versions = (): number[] => {
-    const { names } = stage.disk.root.names.get("log-1") as StoredFolder;
-    return [...names.keys()].map((_, index) => stage.file("log-1", index).bytes[8]!);
-  };
-  const change = async (registers: Registers): Promise<void> => {
-    registers.change(1);
+test("a log of an earlier version survives a power cut at any moment of its first change", async () => {
+  const seen = new Set<number>();
+  for (let cutMs = 0; cutMs < 60; cutMs += 0.25) {
+    const stage = new Stage();
+    const earlier = await stage.started();
+    earlier.change(1);
     await stage.time.sleep(100);
-  };
-  const registers = await stage.started();
-  await change(registers);
-  assert.deepEqual(versions(), [1]);
-  registers.log.raiseVersion(2);
-  await change(registers);
-  assert.deepEqual(versions(), [1, 2]);
-  const next = await stage.started();
-  assert.deepEqual(next.values, registers.values);
-  await change(next);
-  assert.equal(versions().at(-1), 2);
+    const { bytes } = stage.file("log-1", 0);
+    const header = Buffer.from(bytes.buffer, bytes.byteOffset, segmentHeaderBytes);
+    header.writeUInt32LE(formatVersion - 1, 8);
+    header.writeUInt32LE(crc32(header.subarray(0, -4)), segmentHeaderBytes - 4);
+    const written = Buffer.from(bytes.subarray(0, stage.file("log-1", 0).byteCount));
+
+    (await stage.started()).change(2);
+    await stage.time.sleep(cutMs);
+    stage.disk.cutPower();
+    const { values } = await stage.started();
+    assert.equal(values.get(1), earlier.values.get(1));
+    assert.deepEqual(
+      Buffer.from(stage.file("log-1", 0).bytes.subarray(0, written.length)),
+      written,
+    );
+    // Only a whole segment of the new version keeps the earlier release from opening the log.
+    const { names } = stage.disk.root.names.get("log-1") as StoredFolder;
+    if (names.size > 1) assert.equal(stage.file("log-1", 1).bytes[8], formatVersion);
+    assert.equal(values.has(2), names.size > 1);
+    seen.add(names.size);
+  }
+  assert.deepEqual([...seen].sort(), [1, 2]);
 });
 
 test("two nodes on one folder: the second is told at once", async () => {

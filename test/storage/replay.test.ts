@@ -26,7 +26,7 @@ function segments(...numbers: readonly (readonly number[])[]): Segments {
   return new Map(
     numbers.map((each) => [
       each[0]!,
-      Buffer.concat([segmentHeader(marker, 1), ...each.map((number) => group(number))]),
+      Buffer.concat([segmentHeader(marker), ...each.map((number) => group(number))]),
     ]),
   );
 }

@@ -19,8 +19,8 @@ export const releases = {
   "0.7.0": "a6c5568e",
   "0.8.0": "0b4c6fa7",
 } as const;
-/** The commit of the release whose nodes form one cluster with today's. */
-export const lastRelease = releases["0.7.0"];
+/** The commit of the release before this version. */
+export const lastRelease = releases["0.8.0"];
 
 const compiler = path.join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
 

@@ -35,8 +35,7 @@ const identity = {
 function hello(channel: "control" | "data"): HelloMessage {
   return {
     type: "hello",
-    protocolMin: 1,
-    protocolMax: 1,
+    protocol: 1,
     features: [],
     channel,
     cluster: "c",
@@ -105,7 +104,6 @@ async function greet(kind: "control" | "data", calls?: MessageHandlers["calls"])
   await time.sleep(10);
   accepting.channel.send({
     type: "welcome",
-    protocol: 1,
     features: [],
     cluster: "c",
     node: identity,

@@ -1,13 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  agree,
-  negotiate,
-  protocolMax,
-  protocolMin,
-  type LocalSide,
-  type RemoteSide,
-} from "../../src/wire/agreement.ts";
+import { protocol } from "../../src/model/version.ts";
+import { agree, type LocalSide, type RemoteSide } from "../../src/wire/agreement.ts";
 import type { NodeIdentity } from "../../src/wire/messages.ts";
 
 const node: NodeIdentity = {
@@ -20,37 +14,30 @@ const node: NodeIdentity = {
 };
 const mine: LocalSide = { cluster: "prod", node };
 const theirs: RemoteSide = {
-  protocolMin,
-  protocolMax,
+  protocol,
   cluster: "prod",
   node: { ...node, id: "b" },
 };
-
-test("the highest version that both speak is taken", () => {
-  const range = (min: number, max: number) => ({ protocolMin: min, protocolMax: max });
-  assert.equal(negotiate(range(1, 3), range(2, 5)), 3);
-  assert.equal(negotiate(range(2, 5), range(1, 3)), 3);
-  assert.equal(negotiate(range(1, 1), range(1, 1)), 1);
-  assert.equal(negotiate(range(1, 2), range(3, 4)), undefined);
-  assert.equal(negotiate(range(3, 4), range(1, 2)), undefined);
-  assert.equal(negotiate({ protocolMin, protocolMax }), protocolMax);
-});
 
 test("equals agree", () => {
   assert.equal(agree(mine, theirs), undefined);
 });
 
-test("a protocol without a common version is refused first", () => {
-  const refused = agree(mine, { ...theirs, protocolMin: 16, protocolMax: 17, cluster: "other" });
-  assert.equal(refused?.code, "protocol_mismatch");
-  assert.match(refused.message, /^you speak protocol 16 to 17, this node 14 to 15: upgrade/);
-});
-
-test("version 7 is spoken with clients, and not between nodes", () => {
-  const old = { ...theirs, protocolMin: 7, protocolMax: 7 };
-  assert.equal(agree(mine, old)?.code, "protocol_mismatch");
-  const { node: _, ...client } = old;
-  assert.equal(agree(mine, client), undefined);
+test("a peer with another protocol is refused first, and told what to do", () => {
+  const { node: _, ...client } = theirs;
+  for (const [peer, step, advice] of [
+    [theirs, -1, /stop all nodes/],
+    [theirs, 1, /stop all nodes/],
+    [client, -1, /: install latticework \d.* for this client, or reload the page/],
+    [client, 1, /: upgrade the nodes/],
+  ] as const) {
+    const refused = agree(mine, { ...peer, protocol: protocol + step, cluster: "other" });
+    assert.equal(refused?.code, "protocol_mismatch");
+    assert.ok(
+      refused.message.startsWith(`you speak protocol ${protocol + step}, this node ${protocol}`),
+    );
+    assert.match(refused.message, advice);
+  }
 });
 
 test("another cluster is refused and both names are told", () => {

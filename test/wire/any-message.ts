@@ -7,12 +7,7 @@ import type { Term } from "../../src/model/term.ts";
 import { isTraceparent } from "../../src/model/traceparent.ts";
 import type { MembershipMessage, MemberUpdate } from "../../src/wire/membership-messages.ts";
 import type { MessageType } from "../../src/wire/message-codes.ts";
-import {
-  formatStages,
-  replyFlags,
-  type Message,
-  type NodeIdentity,
-} from "../../src/wire/messages.ts";
+import { replyFlags, type Message, type NodeIdentity } from "../../src/wire/messages.ts";
 import type {
   Commit,
   CopyImage,
@@ -263,17 +258,9 @@ const fields: Fields = {
   behind: plain({ isBehind: fc.boolean() }),
   padding: plain({ bytes: fc.uint8Array() }),
   generation: plain({ genesis: name, restoredAt: count, heldAt: count }),
-  format: plain({
-    stage: fc.constantFrom(...formatStages),
-    stage10: fc.constantFrom(...formatStages),
-    stage11: fc.constantFrom(...formatStages),
-    stage12: fc.constantFrom(...formatStages),
-    stage13: fc.constantFrom(...formatStages),
-  }),
   hello: record<Omit<MessageOf<"hello">, "type">>(
     {
-      protocolMin: count,
-      protocolMax: count,
+      protocol: count,
       features: listOf(text),
       channel: fc.constantFrom("control", "data", "bulk"),
       cluster: text,
@@ -281,7 +268,7 @@ const fields: Fields = {
     { node: identity },
   ),
   welcome: record<Omit<MessageOf<"welcome">, "type">>(
-    { protocol: count, features: listOf(text), cluster: text, node: identity },
+    { features: listOf(text), cluster: text, node: identity },
     { principal: text },
   ),
   refused: record<Omit<MessageOf<"refused">, "type">>(

@@ -47,7 +47,7 @@ test("a table that is too large for the link is refused, and nothing of it is se
   const payload = new Uint8Array(1024 * 1024);
   assert.throws(
     () => {
-      link.encoder.writeTable({ payload: () => payload });
+      link.encoder.writeTable(payload);
     },
     { code: "too_large" },
   );

@@ -27,15 +27,13 @@ const identity: NodeIdentity = {
 };
 const clientHello: HelloMessage = {
   type: "hello",
-  protocolMin: 1,
-  protocolMax: 1,
+  protocol: 1,
   features: [],
   channel: "data",
   cluster: "",
 };
 const welcome: WelcomeMessage = {
   type: "welcome",
-  protocol: 1,
   features: [],
   cluster: "dev",
   node: identity,
@@ -332,17 +330,6 @@ test("a client may not speak as a node", () => {
     const { messages, advice } = new Link("from-client").receive(frame);
     assert.equal(messages.length, 0);
     assert.match(advice!.reason, /is not accepted on a from-client link$/);
-  }
-});
-
-test("a client and a node may ask each other for an echo from version 8 on", () => {
-  const echo: Message = { type: "echo", reply: false };
-  for (const kind of ["from-client", "to-client"] as const) {
-    const frame: Uint8Array = new Link("data").frames([echo])[0]!;
-    assert.deepEqual(new Link(kind, 8).receive(frame).messages, [echo]);
-    const { messages, advice } = new Link(kind, 7).receive(frame);
-    assert.deepEqual(messages, []);
-    assert.equal(advice?.reason, `echo is not accepted on a ${kind} link`);
   }
 });
 

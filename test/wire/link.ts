@@ -1,5 +1,4 @@
 /** One direction of a connection, without a network. */
-import { protocolMax } from "../../src/wire/agreement.ts";
 import { LinkDecoder, LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
 import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
 import type { LinkKind } from "../../src/wire/link-rules.ts";
@@ -11,9 +10,9 @@ export class Link {
   readonly encoder: LinkEncoder;
   readonly decoder: LinkDecoder;
 
-  constructor(kind: LinkKind = "data", protocol = protocolMax) {
-    this.encoder = new LinkEncoder(nodeFrameLimits, { protocol });
-    this.decoder = new LinkDecoder(nodeFrameLimits, { protocol });
+  constructor(kind: LinkKind = "data") {
+    this.encoder = new LinkEncoder(nodeFrameLimits);
+    this.decoder = new LinkDecoder(nodeFrameLimits);
     this.encoder.become(kind);
     this.decoder.become(kind);
   }

@@ -1,18 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { ByteReader } from "../../src/codec/byte-reader.ts";
-import { ByteWriter } from "../../src/codec/byte-writer.ts";
 import { closeCodes, type CloseAdvice } from "../../src/wire/close-codes.ts";
-import { optional, since, struct, varint } from "../../src/wire/codecs/field.ts";
-import { ReceiverNames, SenderNames } from "../../src/wire/codecs/link-names.ts";
-import { linkRules } from "../../src/wire/link-rules.ts";
 import { messageCodes } from "../../src/wire/message-codes.ts";
 import type { OwnReadFrom } from "../../src/model/acks.ts";
 import { nodeCodecs } from "../../src/wire/codecs/node-codecs.ts";
 import { anyMessage, anyMessageOf, messageTypes } from "./any-message.ts";
 import { callMessage, Link } from "./link.ts";
-import { version7 } from "./version-7.ts";
 
 const codes: ReadonlySet<number> = new Set(Object.values(closeCodes));
 
@@ -48,53 +42,20 @@ for (const type of messageTypes) {
   });
 }
 
-test("what an end of version 7 knows of a message comes out as it went in", () => {
-  fc.assert(
-    fc.property(anyMessage, (message) => {
-      fc.pre(linkRules.data.acceptedSince[messageCodes[message.type]]! <= 7);
-      const known = new Link("data", 7).pass([message]);
-      assert.equal(known[0]?.type, message.type);
-      assert.deepEqual(new Link("data", 7).pass(known), known);
-    }),
-    { numRuns: 200 },
-  );
-});
-
-for (const [frame, message] of Object.entries(version7)) {
-  const about = message.type === "membership" ? message.message.type : message.type;
-  test(`version 7 has the bytes of its release for ${about} ${frame.slice(0, 16)}`, () => {
-    const greets = message.type === "hello" || message.type === "welcome";
-    const link = new Link(greets ? "greeting" : "data", 7);
-    assert.equal(hex(link.frames([message])[0]!), frame);
-    assert.deepEqual(link.receive(Uint8Array.from(Buffer.from(frame, "hex"))), {
-      messages: [message],
-      advice: undefined,
-    });
-  });
-}
-
-test("a field that came with a version is sent from that version on", () => {
-  const field = struct<{ readonly old: number; readonly fresh: number; readonly rare?: number }>({
-    old: varint,
-    fresh: since(8, varint, 5),
-    rare: { absent: since(8, optional(varint), undefined) },
-  });
-  const pass = (protocol: number, value: Parameters<typeof field.write>[1]): unknown[] => {
-    const agreed = { protocol };
-    const writer = new ByteWriter();
-    field.write({ agreed, bytes: writer, names: new SenderNames(linkRules.data) }, value);
-    const sent = writer.take();
-    const bytes = new ByteReader();
-    bytes.reset(sent);
-    const names = new ReceiverNames(linkRules.data);
-    return [hex(sent), field.read({ agreed, bytes, names, principal: undefined })];
-  };
-  assert.deepEqual(pass(8, { old: 1, fresh: 2, rare: 3 }), [
-    "01020103",
-    { old: 1, fresh: 2, rare: 3 },
-  ]);
-  assert.deepEqual(pass(8, { old: 1, fresh: 2 }), ["010200", { old: 1, fresh: 2 }]);
-  assert.deepEqual(pass(7, { old: 1, fresh: 2, rare: 3 }), ["01", { old: 1, fresh: 5 }]);
+test("every release can read a hello and a refusal", () => {
+  const hello = {
+    type: "hello",
+    protocol: 16,
+    features: [],
+    channel: "data",
+    cluster: "c",
+  } as const;
+  const refused = { type: "refused", code: "protocol_mismatch", message: "m" } as const;
+  assert.equal(hex(new Link("greeting").frames([hello])[0]!), "01010710100001016300");
+  assert.equal(hex(new Link("greeting").frames([refused])[0]!), "01030400016d00");
+  // Releases up to 0.8.0 state a range.
+  const range = Uint8Array.from(Buffer.from("010107070f0001016300", "hex"));
+  assert.deepEqual(new Link("greeting").receive(range).messages, [{ ...hello, protocol: 15 }]);
 });
 
 test("a stream of messages comes out in order, frame by frame", () => {
@@ -272,7 +233,6 @@ test("every message keeps its number", () => {
     membership: 48,
     replication: 49,
     disk: 50,
-    format: 51,
     generation: 52,
     behind: 53,
     padding: 54,

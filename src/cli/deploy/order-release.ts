@@ -1,7 +1,6 @@
 /** Asks one node to deploy or roll back, and prints which nodes run the resulting release. */
 import { randomUUID } from "node:crypto";
 import { userInfo } from "node:os";
-import { LatticeError } from "latticework";
 import type { Surveyed } from "../../model/deploy-impact.ts";
 import type { Overview, ReleaseView } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
@@ -39,11 +38,8 @@ export async function orderRelease(
 ): Promise<ExitCode> {
   const [operator, cluster] = [await Operator.reach(invocation), await Cluster.reach(invocation)];
   const before = await operator.status();
-  if (before.format === undefined) {
-    throw new LatticeError("incompatible", `${operator.address} runs an older version: upgrade it`);
-  }
   const id = randomUUID();
-  const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName(), misfits: "" }))}`;
+  const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
   terminal.progress(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );

@@ -1,6 +1,6 @@
 /** `latticework each cart recount`: runs a handler once on every key. */
 import { LatticeError } from "latticework";
-import type { Job, JobListing } from "../../model/job.ts";
+import type { Job } from "../../model/job.ts";
 import { counted } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { Cluster } from "../state/cluster.ts";
@@ -55,12 +55,9 @@ export const run: RunVerb = async (invocation, terminal) => {
 };
 
 /** Awaits the listing of the keys, and says what has gone wrong with it. */
-async function hasListed(listing: Promise<JobListing>, terminal: Terminal): Promise<boolean> {
+async function hasListed(listing: Promise<unknown>, terminal: Terminal): Promise<boolean> {
   try {
-    if ((await listing).isListed !== true)
-      terminal.comment(
-        "Some nodes run an older Latticework, so the handler may also run on keys that are created from now on.",
-      );
+    await listing;
     return true;
   } catch (error) {
     if (!(error instanceof LatticeError)) throw error;

@@ -10,7 +10,6 @@ import {
   noCounts,
   type Job,
   type JobCounts,
-  type JobListing,
   type JobPlan,
   type StepResult,
 } from "../../model/job.ts";
@@ -54,15 +53,14 @@ interface Cursor {
 
 /** Asks one of the nodes to check a job, and returns its plan. */
 export function planOf(cluster: Cluster, job: Job): Promise<JobPlan> {
-  return patiently(cluster, () => cluster.nextOfNewest().send("job", JSON.stringify(job)));
+  return patiently(cluster, () => cluster.next().send("job", JSON.stringify(job)));
 }
 
 /** Has the nodes note which keys exist. For a job that is resumed, they keep what they have noted. */
-export function listKeys(cluster: Cluster, job: Job, { id }: JobPlan): Promise<JobListing> {
+export function listKeys(cluster: Cluster, job: Job, { id }: JobPlan): Promise<unknown> {
   const body = JSON.stringify({ ...job, id });
-  // Older nodes ignore this parameter, whereas they would refuse a new field in the body.
   const page = job.id === undefined ? "job/list" : "job/list?resumed";
-  return patiently(cluster, () => cluster.nextOfNewest().send(page, body, listingMs));
+  return patiently(cluster, () => cluster.next().send(page, body, listingMs));
 }
 
 async function patiently<T>(cluster: Cluster, ask: () => Promise<T>): Promise<T> {

@@ -1,4 +1,5 @@
 /** `latticework failed`: lists failed work of every kind, and retries or discards it. */
+import { LatticeError } from "latticework";
 import {
   discardWarning,
   failedKinds,
@@ -10,8 +11,8 @@ import {
   type FailedView,
 } from "../../views/failed-work.ts";
 import { hiddenNotes } from "../../views/failure-rows.ts";
-import { forceWarning } from "../../views/task-rows.ts";
-import type { TaskAction } from "../../views/task-views.ts";
+import { forceWarning, sweepText } from "../../views/task-rows.ts";
+import type { SweepProgress, TaskAction } from "../../views/task-views.ts";
 import { printable, quoted, shortened } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
@@ -20,7 +21,6 @@ import { targetOf } from "../target.ts";
 import { timeText } from "../time-text.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
-import { confirmWarning, followSweep } from "./resolve-tasks.ts";
 import { pathOf, workCommandOf, type WorkCommand } from "./work-command.ts";
 
 /** The table cuts longer reasons; `--json` has them whole. */
@@ -71,19 +71,41 @@ async function resolve(command: WorkCommand, action: TaskAction): Promise<void> 
   if (view) for (const note of failedNotes(view)) terminal.comment(note);
   const order =
     action === "discard" || force !== undefined ? await confirm(command, view) : command;
-  await followSweep(order, action, `${action}-failed`, "item");
+  await followSweep(order, action);
   if (action === "retry") terminal.comment("Work that fails again returns to the list.");
   terminal.next(["failed", ...givenNode(invocation)]);
 }
 
 /** Asks the user, and returns the command limited to as many items as the question named. */
 async function confirm(command: WorkCommand, view: FailedView | undefined): Promise<WorkCommand> {
-  const { invocation, action, target, query } = command;
+  const { invocation, terminal, action, target, query } = command;
   const subject = `${view ? failedTitle(view) : query["id"]!} in ${target || "the cluster"}`;
   const warning = action === "discard" ? discardWarning : forceWarning;
-  await confirmWarning(command, `${printable(subject)}. ${warning}`);
+  const question = `${printable(subject)}. ${warning}`;
+  if (invocation.options["yes"] === true) terminal.comment(question);
+  else if (!(await terminal.confirm(question)))
+    throw new UsageError(`${question} To confirm, add --yes`);
   if (view === undefined || invocation.options["yes"] === true) return command;
   return { ...command, query: { ...query, countMax: `${view.count}` } };
+}
+
+/** Posts the order, and shows its progress and result. @throws LatticeError if work may be left */
+async function followSweep(command: WorkCommand, action: TaskAction): Promise<void> {
+  const { operator, terminal } = command;
+  const done = action === "retry" ? "retried" : "discarded";
+  let last: SweepProgress | undefined;
+  for await (last of operator.perform<SweepProgress>(pathOf(command, `${action}-failed`)))
+    terminal.progress(sweepText(done, last, "item"));
+  if (last?.problems === undefined)
+    throw new LatticeError("unavailable", "the node stopped answering: repeat the command");
+  const text = sweepText(done, last, "item");
+  terminal.result(last, () => text);
+  const reasons = [...last.problems];
+  if (last.needForceCount > 0) reasons.push(`${forceWarning} To retry anyway, add --force.`);
+  if (reasons.length === 0) return;
+  const isRefused = last.unreachedCount === 0 && last.needForceCount + last.refusedCount > 0;
+  const message = `some items may be left. ${printable(reasons.join(" "))}`;
+  throw new LatticeError(isRefused ? "failed_precondition" : "unavailable", message);
 }
 
 function read(command: WorkCommand): Promise<FailedView> {

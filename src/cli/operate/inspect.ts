@@ -35,11 +35,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     ["task", tasks.length, tasks.map((task) => taskRow(task, timeText))],
     ["timer", work.timerCount, timers.map((timer) => timerRow(timer, timeText))],
     ["pending send", work.sendCount, sends.map((send) => pendingSendRow(send, timeText))],
-    [
-      "refused send",
-      work.refusedCount ?? refused.length,
-      refused.map((send) => refusedSendRow(send, timeText)),
-    ],
+    ["refused send", work.refusedCount, refused.map((send) => refusedSendRow(send, timeText))],
   ] as const;
   const sections = lists.map(([noun, count, rows]) =>
     `${listTitle(noun, count, rows.length)}\n${tablesOf(rows)}`.trimEnd(),

@@ -2,6 +2,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError, type ErrorCode } from "latticework";
 import type { MemberState, NodeStatus } from "latticework/node";
+import { protocol, version } from "../../model/version.ts";
 import { withoutLogin } from "../../model/address-login.ts";
 import { clockHeader, instantText } from "../../views/bucket-views.ts";
 import type { Views } from "../../views/views.ts";
@@ -248,7 +249,9 @@ async function firstToAnswer(
     const failures: string[] = [];
     for (const address of addresses) {
       try {
-        const found = (await new Operator(address).status(timeoutMs)).cluster;
+        const status = await new Operator(address).status(timeoutMs);
+        checkProtocol(address, status);
+        const found = status.cluster;
         if (found === (cluster ?? found)) return { address, cluster: found };
         failures.push(`${withoutLogin(address)} belongs to another cluster, "${found}"`);
       } catch (error) {
@@ -261,6 +264,16 @@ async function firstToAnswer(
     }
     await pause(restartLookMs);
   }
+}
+
+/** @throws LatticeError `incompatible` unless the node's routes are those that this command knows */
+function checkProtocol(address: string, status: NodeStatus): void {
+  if (status.protocol === protocol) return;
+  throw new LatticeError(
+    "incompatible",
+    `${withoutLogin(address)} runs latticework ${status.version}, which this command of ${version} ` +
+      `cannot operate: use npx latticework@${status.version}, or upgrade the nodes`,
+  );
 }
 
 /** A node that this machine can talk to. */
@@ -288,27 +301,13 @@ export async function allNodes(entry: Operator, timeoutMs = answerTimeoutMs): Pr
   const status = await entry.status();
   const self = { operator: entry.pinned(), status };
   const present = status.members.filter(({ status }) => status !== "left" && status !== "gone");
-  const nodes = (await withBoots(present, entry)).map(async (member) => {
+  const nodes = present.map(async (member) => {
     const isSelf = member.id === status.node;
     if (isSelf && member.address === entry.address) return { member, reached: self };
     const reached = await reachMember(member, status.cluster, timeoutMs);
     return { member, reached: reached ?? (isSelf ? self : undefined) };
   });
   return { status, nodes: await Promise.all(nodes) };
-}
-
-/**
- * Fills in each member's `boot`, the id of its current run, if it is missing. Nodes of version
- * 0.1.0 report it only in the slower `overview` view.
- */
-async function withBoots(
-  members: readonly MemberState[],
-  entry: Operator,
-): Promise<readonly MemberState[]> {
-  if (members.every(({ boot }) => boot !== undefined)) return members;
-  const { nodes } = await entry.view("overview");
-  const boots = new Map(nodes.map(({ node, boot }) => [node, boot]));
-  return members.map((member) => ({ ...member, boot: boots.get(member.id) ?? 0 }));
 }
 
 /**

@@ -23,11 +23,6 @@ import { Operator } from "./operator.ts";
 
 const releasesShown = 10;
 
-const olderNode: Remark = {
-  what: "this node runs an older version, which does not report versions",
-  advice: "during an upgrade, name an upgraded node with --node",
-};
-
 export const run: RunVerb = async (invocation, terminal) => {
   const view = await (await Operator.reach(invocation)).view("overview");
   const notes = view.undefinedFunctions.map((each) => `● ${undefinedFunctionText(each)}`);
@@ -36,7 +31,6 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (view.healthy) terminal.comment(`${terminal.paint("green", "●")} ${view.summary}`);
   warnOf(harmlessRemarks(view), invocation, terminal);
   for (const note of uncountedNotes(view.tasksNotReported)) terminal.comment(note);
-  // Older nodes do not report this count.
   const hasRefused = view.refusedSendCount > 0;
   if (hasRefused) {
     const refused = counted(view.refusedSendCount, "refused send");
@@ -55,7 +49,6 @@ function harmlessRemarks(view: Overview): Remark[] {
     ...(view.warnings ?? []),
     view.deployBuild,
     view.heldAt === undefined ? undefined : heldRemark(view.heldAt),
-    view.format === undefined ? olderNode : view.upgrade,
     ...(view.savedAside ?? []),
     ...(view.failingKeys ?? []),
     ...taskRemarks(view.tasks),

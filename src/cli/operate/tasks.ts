@@ -1,4 +1,5 @@
-/** `latticework tasks`: lists the cluster's tasks, shows one, or retries or discards failed ones. */
+/** `latticework tasks`: lists the cluster's tasks, or shows one. */
+import { taskIdPrefix } from "../../views/failed-work.ts";
 import { hidden, hiddenNotes } from "../../views/failure-rows.ts";
 import {
   commonErrorRow,
@@ -15,12 +16,10 @@ import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";
 import { timeText } from "../time-text.ts";
 import type { RunVerb } from "../verb.ts";
-import { resolveTasks } from "./resolve-tasks.ts";
 import { readTasks, workCommandOf, type WorkCommand } from "./work-command.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const command = await workCommandOf(invocation, terminal);
-  if (command.action !== undefined) return resolveTasks(command, command.action);
   return command.query["id"] === undefined ? list(command) : show(command);
 };
 
@@ -37,7 +36,7 @@ async function list(command: WorkCommand): Promise<ExitCode> {
   for (const note of [...hiddenNotes([...errors, ...rows]), ...tasksNotes(view)])
     terminal.comment(note);
   const [first] = view.tasks;
-  if (first) suggest(command, [`${first.function}/${first.key}`, "--id", first.token]);
+  if (first) suggest(command, ["tasks", `${first.function}/${first.key}`, "--id", first.token]);
   const isWhole = view.notReported.length === 0 && view.missingPartitions === 0;
   return isWhole ? exitCodes.ok : exitCodes.unreachable;
 }
@@ -54,7 +53,8 @@ async function show(command: WorkCommand): Promise<ExitCode> {
   if (steps.length < task.stepCount)
     terminal.comment(`The last ${steps.length} of ${counted(task.stepCount, "step")} shown.`);
   for (const note of hiddenNotes([facts, ...steps])) terminal.comment(note);
-  if (task.status === "failed") suggest(command, [target, "--id", task.token, "--retry"]);
+  if (task.status === "failed")
+    suggest(command, ["failed", target, "--id", taskIdPrefix + task.token, "--retry"]);
   return exitCodes.ok;
 }
 
@@ -72,5 +72,5 @@ function factsOf(task: TaskDetailView) {
 }
 
 function suggest({ terminal, invocation }: WorkCommand, words: readonly string[]): void {
-  terminal.next(["tasks", ...words.map(printable), ...givenNode(invocation)]);
+  terminal.next([...words.map(printable), ...givenNode(invocation)]);
 }

@@ -40,22 +40,17 @@ export async function workCommandOf(
 }
 
 /** The path below `/admin/` that applies a route to the command's selection. */
-export function pathOf(
-  { target, query, invocation }: WorkCommand,
-  route: string,
-  more: Query = {},
-): string {
-  const parameters = new URLSearchParams({ ...query, ...agesOf(invocation), ...more });
+export function pathOf({ target, query, invocation }: WorkCommand, route: string): string {
+  const parameters = new URLSearchParams({ ...query, ...agesOf(invocation) });
   return `${route}/${encodeURIComponent(target)}?${parameters.toString()}`;
 }
 
 export function readTasks<N extends "task" | "tasks">(
   command: WorkCommand,
   view: N,
-  more?: Query,
 ): Promise<Views[N]> {
   const { operator } = command;
-  return operator.gather<Views[N]>(pathOf(command, view, more));
+  return operator.gather<Views[N]>(pathOf(command, view));
 }
 
 function actionOf({ options }: Invocation): TaskAction | undefined {
@@ -69,8 +64,6 @@ function actionOf({ options }: Invocation): TaskAction | undefined {
   }
   if (has("all") === has("id")) throw new UsageError(`--${action} needs either --id or --all`);
   if (has("limit") || has("after")) throw new UsageError("--limit and --after are only for lists");
-  if (String(options["status"] ?? "failed") !== "failed")
-    throw new UsageError(`--${action} is only for failed tasks`);
   return action;
 }
 

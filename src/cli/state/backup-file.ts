@@ -12,44 +12,20 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { newestFormat } from "../../model/version.ts";
+import { storedFormats } from "../../model/version.ts";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 import type { LeftOut } from "./unfinished-keys.ts";
 
-/**
- * From this format on, a backup is a consistent snapshot (a cut), with the cluster's pending work.
- * In format 1, the keys were read at different moments, without events and undelivered sends.
- */
-export const cutFormat = 2;
-/** The format of a cut of cluster format 10 or 11, which may hold tables. */
-const tablesFormat = 3;
-/** From this cluster format on, backups carry its number. */
-const firstMarkedFormat = 12;
 export const linesName = "state.ndjson";
 export const manifestName = "manifest.json";
-
-/**
- * The format of a cut of a cluster. It is the cluster's own format, so exactly the releases that do
- * not know that format refuse the backup. The command may also reach the nodes of an earlier release
- * in an older format, whose backups keep the numbers that those nodes read.
- */
-export function formatOfCut(clusterFormat: number): number {
-  if (clusterFormat >= firstMarkedFormat) return clusterFormat;
-  return clusterFormat >= 10 ? tablesFormat : cutFormat;
-}
 
 export interface Manifest extends LeftOut {
   readonly format: number;
   readonly cluster: string;
   /** The instant that the backup captures. Format 1 has none. */
   readonly at?: string;
-  /**
-   * The cluster time at which version 0.7.0 or an earlier one last ran in the cluster, or 0 if none
-   * ever did. It is absent if such a version took the backup, or may have been a member.
-   */
-  readonly upgradedAt?: number;
   /** The members that did not answer when the backup was taken, if any. */
   readonly absent?: readonly string[];
   /** When the backup began. In format 1, each key was read between `begunAt` and `endedAt`. */
@@ -171,7 +147,7 @@ function manifestIn(text: string, from: string): Manifest {
     throw new UsageError(
       `${from} does not end with a manifest: it is not a backup, or it was truncated`,
     );
-  if (format > newestFormat)
+  if (format > storedFormats.backup)
     throw new UsageError(
       `${from} was written by a later version of latticework: restore it with that version`,
     );

@@ -5,9 +5,10 @@
 import { access, mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 import type { Terminal } from "../terminal.ts";
+import { storedFormats } from "../../model/version.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { formatOfCut, linesName, manifestName, Tally, type Manifest } from "./backup-file.ts";
+import { linesName, manifestName, Tally, type Manifest } from "./backup-file.ts";
 import { Cluster } from "./cluster.ts";
 import { copyOut, keysOf, writeToStandardOutput, type Copying } from "./copy-out.ts";
 import { CutLost, holding, takeCut } from "./cut.ts";
@@ -79,14 +80,11 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
       },
     });
   const keys = await holding(cluster, cut, read);
-  const { absent, upgradedAt } = cut;
+  const { absent } = cut;
   const { bytes, pendingSends } = tally;
-  // An upgrade may have been finished meanwhile. The keys have their own marks, in case nobody answers.
-  await cluster.look().catch(() => undefined);
   return {
-    format: formatOfCut(cluster.format),
+    format: storedFormats.backup,
     at: cut.at,
-    ...(upgradedAt !== undefined && { upgradedAt }),
     ...(absent.length > 0 && { absent }),
     ...unfinished.leftOut,
     cluster: cluster.name,

@@ -4,7 +4,6 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
-import type { NodeStatus } from "latticework/node";
 import { allNodes, Operator, type AllNodes, type ReachedNode } from "../operate/operator.ts";
 import type { Invocation } from "../verb.ts";
 
@@ -17,11 +16,6 @@ export interface Source {
   readonly operator: Operator;
   /** Whether the node has to forward the request to the node that holds the partition. */
   readonly forwards: boolean;
-}
-
-/** Whether a node is older than version 0.8.0, and so does not say what a command leaves behind. */
-export function isOldNode({ version = "0.1.0" }: Pick<NodeStatus, "version">): boolean {
-  return /^0\.[0-7]\./.test(version);
 }
 
 export class Cluster {
@@ -52,16 +46,6 @@ export class Cluster {
     return new Cluster(entry, await allNodes(entry));
   }
 
-  /** The cluster format, as of the last `look`. */
-  get format(): number {
-    return Math.max(...this.#reached.map(({ status }) => status.format ?? 0));
-  }
-
-  /** Whether a node is known to be older than version 0.8.0, as of the last `look`. */
-  get hasOldNodes(): boolean {
-    return this.#reached.some(({ status }) => isOldNode(status));
-  }
-
   /** Whether no node holds a key. */
   async isEmpty(): Promise<boolean> {
     if (this.#reached.some(({ status }) => status.entities > 0)) return false;
@@ -89,14 +73,6 @@ export class Cluster {
   next(): Operator {
     this.#turn += 1;
     return this.#reached[this.#turn % this.#reached.length]!.operator;
-  }
-
-  /** Like `next`, but passes over nodes that are not upgraded yet. */
-  nextOfNewest(): Operator {
-    const format = Math.max(...this.#reached.map(({ status }) => status.newestFormat ?? 0));
-    const newest = this.#reached.filter(({ status }) => (status.newestFormat ?? 0) === format);
-    this.#turn += 1;
-    return newest[this.#turn % newest.length]!.operator;
   }
 
   /**

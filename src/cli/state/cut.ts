@@ -10,7 +10,6 @@ export interface Cut {
   readonly id: string;
   readonly at: string;
   /** The value for the manifest's field of this name. */
-  readonly upgradedAt?: number;
   /** The node that holds each partition's snapshot, indexed by partition. */
   readonly holders: readonly string[];
   /** The members that did not take part in the snapshot. */

@@ -29,17 +29,15 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (options["resume"] === true)
     throw new UsageError("--resume needs a file name: it cannot resume on standard output");
   const wanted = wantedOf(functions);
-  const write = (lines: Buffer): Promise<void> => writeToStandardOutput(edited(lines, invocation));
+  const write = (lines: Buffer): Promise<void> => writeToStandardOutput(lines);
   const keys = await copyOut({ cluster, terminal, wanted, write });
   terminal.comment(`${terminal.paint("green", "●")} ${keysOf(keys)}`);
-  return tellLacking(wanted, cluster, terminal);
+  return tellLacking(wanted, terminal);
 };
 
 const lacking =
   "An export has each key at another moment, and no sends, events or tasks; state backup saves one consistent state.";
 
-const untold =
-  "Nodes before version 0.8.0 do not say which keys have sends, events, subscriptions or tasks.";
 const notWhole =
   "An earlier run of this export had --functions, or left no record of its options. So keys may be missing, and --prune refuses the file. For a whole export, run it again without --resume.";
 
@@ -54,10 +52,9 @@ function wantedOf(functions: readonly string[], earlier?: Runs): Exporting {
 }
 
 /** Says what the export lacks, and returns the exit code. */
-function tellLacking(wanted: Exporting, cluster: Cluster, terminal: Terminal): ExitCode {
+function tellLacking(wanted: Exporting, terminal: Terminal): ExitCode {
   terminal.comment(lacking);
   tellOmitted(wanted.omissions.found, terminal);
-  if (cluster.hasOldNodes) terminal.caveat({ warning: untold }, untold);
   return tellLeftOut(wanted.unfinished.leftOut, terminal);
 }
 
@@ -84,7 +81,7 @@ async function exportToFile(
   const write = async (lines: Buffer): Promise<void> => {
     if (isStopped) throw new UsageError("stopped");
     await record.save({ hasAllFunctions, ...wanted.unfinished.leftOut, ...wanted.omissions.found });
-    await file.append(edited(lines, invocation));
+    await file.append(lines);
   };
   try {
     const keys = await copyOut({ cluster, terminal, wanted: { ...wanted, ...from }, write });
@@ -100,7 +97,7 @@ async function exportToFile(
       () => `${keysOf(keys)} ${done} ${path}`,
     );
     if (asksForAll && !hasAllFunctions) terminal.caveat({ warning: notWhole }, notWhole);
-    const code = tellLacking(wanted, cluster, terminal);
+    const code = tellLacking(wanted, terminal);
     terminal.next(["state", "import", path, "--dry-run", ...givenNode(invocation)]);
     return code;
   } catch (error) {
@@ -111,19 +108,11 @@ async function exportToFile(
       "export",
       path,
       ...wanted.functions.flatMap((name) => ["--functions", name]),
-      ...(invocation.options["versions"] === false ? ["--no-versions"] : []),
     ];
     terminal.comment(`The partial export is in ${path}.part.`);
     terminal.next([...words, "--resume", ...givenNode(invocation)]);
     return code;
   }
-}
-
-/** Applies `--no-versions`. */
-function edited(lines: Buffer, { options }: Invocation): Buffer {
-  if (options["versions"] !== false) return lines;
-  const versioned = /^(\{"function":"[^"]*","key":"(?:[^"\\]|\\.)*"),"version":\d+/gm;
-  return Buffer.from(lines.toString("latin1").replace(versioned, "$1"), "latin1");
 }
 
 /** The partition and key of an exported line, after which a resumed export continues. */

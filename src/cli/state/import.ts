@@ -29,7 +29,6 @@ export const run: RunVerb = async (invocation, terminal) => {
   const rows = await rowsOf(given, cluster, terminal);
   const flags = await withReplaceTime(given, cluster, terminal);
   const page = pageOf(flags, versions);
-  warnOfOldNodes(flags, cluster, terminal);
   const report = new ImportReport(flags, rows?.header?.text);
   if (flags.prune === true) report.pruned = await prune(flags, cluster, terminal);
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
@@ -60,13 +59,6 @@ export const run: RunVerb = async (invocation, terminal) => {
   return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
 
-function warnOfOldNodes(flags: ImportFlags, cluster: Cluster, terminal: Terminal): void {
-  if (!cluster.hasOldNodes || flags.timers !== false) return;
-  const warning =
-    "Nodes before version 0.8.0 let the keys of a function with ttlMs expire despite --no-timers.";
-  terminal.caveat({ warning }, warning);
-}
-
 /** Adds `--yes` if the import would ask for it, since its dry run has shown the warning. */
 function confirmed(flags: ImportFlags, rows: RowsFile | undefined): ImportFlags {
   const asks = flags.replace !== undefined && rows !== undefined && rows.missingFields.length > 0;
@@ -92,15 +84,12 @@ async function versionsOf(flags: ImportFlags, cluster: Cluster): Promise<readonl
     ...(flags.fromVersion ?? []),
   ];
   if (stated.length === 0) return stated;
-  const answer = await cluster
-    .nextOfNewest()
-    .send<Pinned>(pageOf({ path: flags.path }, stated), "");
-  return answer.fromVersion ?? stated;
+  const answer = await cluster.next().send<Pinned>(pageOf({ path: flags.path }, stated), "");
+  return answer.fromVersion;
 }
 
-/** Nodes of 0.4.0 do not fix the versions. */
 interface Pinned {
-  readonly fromVersion?: readonly string[];
+  readonly fromVersion: readonly string[];
 }
 
 /** Opens the file as the rows of a table, if `--function` asks for that. */
@@ -112,7 +101,7 @@ async function rowsOf(
   const { function: name, path, fromVersion } = flags;
   if (name === undefined) return undefined;
   const page = `fields/${encodeURIComponent(name)}`;
-  const types = await cluster.nextOfNewest().get<FieldTypes>(page);
+  const types = await cluster.next().get<FieldTypes>(page);
   const rows = await openRows(path, types, { ...flags, function: name }, (note) =>
     terminal.comment(printable(note)),
   );

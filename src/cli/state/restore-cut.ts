@@ -3,8 +3,7 @@
  * `features/backup/README.md`.
  */
 import type { Terminal } from "../terminal.ts";
-import { UsageError } from "../usage-error.ts";
-import { formatOfCut, type Backup } from "./backup-file.ts";
+import { type Backup } from "./backup-file.ts";
 import type { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import type { Refusals } from "./refusals.ts";
@@ -36,10 +35,8 @@ const badLineCodes = new Set(["invalid_argument", "incompatible", "internal"]);
  * Restores a consistent backup in passes. Invalid lines are reported and skipped. If a valid line
  * cannot be written, no further pass begins. Otherwise, calls from restored keys could recreate the
  * missing key before a resumed restore writes it.
- * @throws UsageError if the cluster's upgrade is not finished
  */
 export async function restoreCut(restoring: Restoring): Promise<Restored> {
-  checkFormat(restoring);
   const plan = await planOf(restoring.backup);
   const passes = new Passes(restoring, plan);
   await passes.run();
@@ -132,15 +129,6 @@ class Passes {
   }
 }
 
-function checkFormat({ cluster, backup }: Restoring): void {
-  const { format } = backup.manifest;
-  const way = "upgrade every node and run latticework upgrade finish";
-  if (format > formatOfCut(cluster.format)) {
-    const why = `this backup is of a later cluster format than ${cluster.format}, which this cluster has`;
-    throw new UsageError(`${why}: ${way}`);
-  }
-}
-
 async function planOf({ file, manifest }: Backup): Promise<RestorePlan> {
   const plan = new RestorePlan();
   for await (const { first, texts } of linesOf(file, manifest.bytes)) {
@@ -151,6 +139,5 @@ async function planOf({ file, manifest }: Backup): Promise<RestorePlan> {
 
 function pageOf({ manifest }: Backup, step: string): string {
   const query = new URLSearchParams({ step, backup: manifest.sha256 });
-  if (manifest.upgradedAt !== undefined) query.set("upgradedAt", String(manifest.upgradedAt));
   return `restore?${query.toString()}`;
 }

@@ -2,12 +2,13 @@
  * `latticework state restore /backups/monday`: restores a backup into a new cluster. The whole
  * backup is verified before anything is written.
  */
+import { isCut } from "../../old-formats/backup.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { cutFormat, openBackup } from "./backup-file.ts";
+import { openBackup } from "./backup-file.ts";
 import { beginGeneration } from "./begin-generation.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
@@ -34,8 +35,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     const importing = ["state", "import", file, ...givenNode(invocation)];
     const withCode = invocation.options["code"] !== false;
     const restoring = { backup, cluster, terminal, refusals, withCode };
-    const isCut = manifest.format >= cutFormat;
-    const { written, leftOut, isFinished } = await (isCut
+    const { written, leftOut, isFinished } = await (isCut(manifest)
       ? restoreCut(restoring)
       : restoreKeys(restoring));
     const { laterCount, failedCount, causes } = refusals;

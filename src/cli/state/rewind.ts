@@ -17,7 +17,6 @@ import type { Terminal } from "../terminal.ts";
 import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { isOldNode } from "./cluster.ts";
 import { pastOf, pathOf } from "./past.ts";
 
 interface RewindFlags {
@@ -40,8 +39,6 @@ export const run: RunVerb = async (invocation, terminal) => {
     throw new UsageError(`--as names a key of the same function, such as ${example}`);
   }
   const operator = await Operator.reach(invocation);
-  // An old node does not compare the key with the instant, so its silence means nothing.
-  const isOld = await operator.status().then(isOldNode, () => false);
   if (as === undefined && yes !== true) time = await confirmed(operator, terminal, name, time);
   const query = new URLSearchParams({ to: instantText(time), ...(as !== undefined && { as }) });
   const rewound = await operator.send<Rewound>(
@@ -56,7 +53,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     { key: written, at, undoAt },
     () => `${printable(written)} now has the state that ${source} had at ${instantText(at)}`,
   );
-  tellCaveats(terminal, isOld ? { notRestored: { had: [] }, ...rewound } : rewound);
+  tellCaveats(terminal, rewound);
   const node = givenNode(invocation);
   if (undoAt !== undefined) {
     const undo = pasteable(["state", "rewind", name, "--to", instantText(undoAt), ...node]);

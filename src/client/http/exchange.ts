@@ -1,7 +1,7 @@
 /** Sends one request with `fetch`, and follows its redirects as the Fetch standard does. */
-import { nodeAuthorizationHeader, withLogin, withoutLogin } from "../../model/address-login.ts";
+import { withLogin, withoutLogin } from "../../model/address-login.ts";
 import { noBytes, noop } from "../../model/empty.ts";
-import { httpCallPath, movedTokenSegment } from "../../wire/http-call.ts";
+import { httpCallPath } from "../../wire/http-call.ts";
 import { readFailure, readResponse, type Exchange, type Heard } from "./responses.ts";
 
 export interface Sender {
@@ -40,8 +40,7 @@ export async function exchange(sender: Sender, node: string, sending: Sending): 
 
 async function following(sender: Sender, node: string, sending: Sending): Promise<Exchange> {
   let headers = withLogin(sender.headers, sender.addresses.get(node)!);
-  const suffix = nodeAuthorizationHeader in headers ? `/${movedTokenSegment}` : "";
-  let url = `${node}/fn/${httpCallPath}${suffix}`;
+  let url = `${node}/fn/${httpCallPath}`;
   for (let count = 0; count <= redirectsMax; count++) {
     const response = await post(sender, url, { ...sending, headers, redirect: "manual" });
     const { status, type } = response;

@@ -47,7 +47,6 @@ export function OverviewPage({ overview, samples }: PageProps) {
               <Warning key={each.what} remark={each} />
             ))}
           {view.deployBuild && <Warning remark={view.deployBuild} />}
-          {view.upgrade && <Warning remark={view.upgrade} />}
           {view.refusedSendCount > 0 && (
             <p class="notice warning">
               <a href="#failures">{counted(view.refusedSendCount, "refused send")}</a> to retry or

@@ -94,9 +94,7 @@ function Lists({ target, work, mayOperate }: PendingWorkProps & { readonly work:
         actions={work.sends.map(({ id }) => discard(id, name))}
         mayOperate={mayOperate}
       />
-      <h3 class="subtitle">
-        {listTitle("refused send", work.refusedCount ?? refused.length, refused.length)}
-      </h3>
+      <h3 class="subtitle">{listTitle("refused send", work.refusedCount, refused.length)}</h3>
       <Table label="Refused sends" rows={refused} by="id" />
       <p class="links">
         <a href={linkTo("failures", target)}>Failed work of this key</a>

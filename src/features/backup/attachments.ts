@@ -14,7 +14,7 @@ import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { failedTasksOf } from "../tasks/failed-tasks.ts";
 import { StoredTask } from "../tasks/stored-task.ts";
 
-/** Describes the attachments of a key. Only nodes of protocol 15 have this query. */
+/** Describes the attachments of a key. */
 export const attachmentsOperation = "(attachments)";
 
 export interface NotRestored {
@@ -49,12 +49,7 @@ export async function notRestoredIn(
   return had.length + has.length === 0 ? undefined : { had, has };
 }
 
-async function presentAttachments(
-  { caller, format, partitions, routes, self }: Runtime,
-  name: EntityName,
-): Promise<readonly string[] | undefined> {
-  const primary = routes.primaryOf(partitions.partitionOf(name));
-  if (primary !== self && !format.speaks(primary, 15)) return undefined;
+async function presentAttachments({ caller }: Runtime, name: EntityName): Promise<string[]> {
   return (await caller.change(name, attachmentsOperation, null, {
     isProtected: false,
   })) as string[];

@@ -14,7 +14,6 @@ import {
   type Repetition,
 } from "../../definition/timers.ts";
 import { adoptOperation, type AdoptInput, type AdoptResult } from "./adopt-operation.ts";
-import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
@@ -41,7 +40,6 @@ import { stateShape, type StateShape } from "../../state/drafts/state-shape.ts";
 import {
   checkTimerRoom,
   leasesMax,
-  readTimer,
   timerInputBytesMax,
   timerValue,
   type TimerSetting,
@@ -90,7 +88,6 @@ export interface WriteOptions {
 /** The parts of a node that `writeState` needs. */
 export interface Writing extends Loading {
   readonly registry: Registry;
-  readonly format: Pick<Runtime["format"], "current" | "require">;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly now: () => number;
 }
@@ -130,8 +127,7 @@ const timerNames = [
 /**
  * Imports one key.
  * @throws LatticeError `invalid_argument`, `not_found` or `too_large` if it cannot be written;
- *   `incompatible` for a damaged image; `failed_precondition` for a calendar timer until the
- *   cluster's upgrade is finished; other errors are worth a retry
+ *   `incompatible` for a damaged image; other errors are worth a retry
  */
 export async function writeState(
   writing: Writing,
@@ -148,7 +144,6 @@ export async function writeState(
   // An expired key would come back to life if it were written without its expiry.
   if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
     return "same";
-  requireFormat(writing, key.state, isDryRun);
   const before = replaceBefore * hybridTicksPerMs;
   const how = { before, isOneOfMany, isDryRun, isUnedited: isUnedited === true, warn };
   const adoption = await adopt(writing, name, key, how);
@@ -224,15 +219,6 @@ async function checkedKey(
   const versioned = withVersion(state, entry);
   const misfits = await checkSchemas(definition, entry, { fields: state.fields, tables }, platform);
   return { state: versioned, tables, warnings: [...warningsFor(definition, entry), ...misfits] };
-}
-
-/** Refuses calendar timers while nodes that do not know them may be members. */
-function requireFormat({ format }: Writing, { fields }: WholeState, isDryRun: boolean): void {
-  // A dry run must not bind a new cluster to the format.
-  if (isDryRun && format.current >= 13) return;
-  const timers = Object.entries((fields[timersField] ?? {}) as Readonly<Record<string, Value>>);
-  if (timers.some(([id, value]) => typeof readTimer(id, value)?.every === "object"))
-    format.require(13, "a calendar timer");
 }
 
 function withClaims(state: WholeState, entry: LazyEntry): WholeState {

@@ -137,7 +137,7 @@ export class Listeners {
     }
     const address = addresses.of(functionName, key);
     const isServed = partitions.isServing(address.partition);
-    if (!isServed && !(forward ?? client.isStaying)) throw elsewhere(address);
+    if (!isServed && forward !== true) throw elsewhere(address);
     const known = (isServed ? this.#served : this.#relayed).get(address.name);
     this.#checkRoom(client.link);
     return known ?? (isServed ? this.#beginServing(address) : this.#beginRelaying(address));

@@ -23,7 +23,8 @@ import {
   type InstantDelta,
   type StoredInstant,
 } from "./format/instant-delta.ts";
-import { newestBucketFormat } from "./format/version.ts";
+import { storedFormats } from "../../model/version.ts";
+import { currentInstant } from "../../old-formats/bucket.ts";
 import type { ByteRange, ObjectStore } from "./stores/object-store.ts";
 
 /** A request is repeated a few times, so that one 503 does not waste a long upload. */
@@ -136,7 +137,7 @@ export class Archive {
       this.gzip.decompress(bytes),
     );
     const instant = JSON.parse(decodeUtf8(text, 0, text.length)) as Instant | InstantDelta;
-    if (instant.format <= newestBucketFormat) return instant;
+    if (instant.format <= storedFormats.bucket) return currentInstant(instant);
     const message = `${this.url} was written by a later version of latticework: upgrade this node`;
     throw new LatticeError("failed_precondition", message);
   }

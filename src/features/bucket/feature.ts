@@ -93,6 +93,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     ...(founder && {
       keeper: {
         features: [founder.feature],
+        takesOver: buckets.own?.takeOver === true,
         refuse: (features) => {
           if (member?.isClosing === true || handover?.isDraining === true)
             return refusal("not_ready", "the cluster is stopping");

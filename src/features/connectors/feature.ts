@@ -78,7 +78,6 @@ function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): Connector
     overloaded(why) {
       throw turn.passOn(turnError(turn, "overloaded", why));
     },
-    format: runtime.format,
     report(news) {
       turn.addAfterCommit(() => board.note(address, news, partitions.isPrimary(address.partition)));
     },

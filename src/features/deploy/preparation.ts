@@ -77,7 +77,14 @@ export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly
   }
 }
 
-const ready: Preparation = { share: 1, stepCount: 0, withoutRoom: [], problem: "" };
+const ready: Preparation = {
+  share: 1,
+  isSweeping: false,
+  backlogMs: 0,
+  stepCount: 0,
+  withoutRoom: [],
+  problem: "",
+};
 
 function shortfallOf(answer: Preparation | undefined): string {
   if (answer === undefined) return "does not answer";

@@ -20,7 +20,7 @@ export interface PrepareRequest {
   readonly bundleId: string;
   readonly isUrgent: boolean;
   /** See `NextCode`. */
-  readonly sweep?: number;
+  readonly sweep: number;
   /** How far all nodes had got when they were last asked, for operators. */
   readonly share: number;
 }

@@ -18,7 +18,6 @@ import {
   type Release,
 } from "./releases.ts";
 import { ask, type Answers, type PrepareRequest } from "./requests.ts";
-import { checkSchemasKnown } from "./schemas-known.ts";
 
 /** The services of the process that a node needs to run deployed code. */
 export interface CodeWorld {
@@ -165,7 +164,14 @@ export class RunningCode {
     if (functions === undefined) return "unloaded";
     const other = this.preparing;
     if (other !== undefined && (other.at > at || (other.at === at && other.id > id))) {
-      return { share: 0, stepCount: 0, withoutRoom: [], problem: replaced };
+      return {
+        share: 0,
+        isSweeping: false,
+        backlogMs: 0,
+        stepCount: 0,
+        withoutRoom: [],
+        problem: replaced,
+      };
     }
     const code = { id: bundleId, functions, isUrgent, sweep };
     const preparation = hooks.prepareCode.map((prepare) => prepare(code)).find(Boolean);
@@ -300,7 +306,6 @@ export class RunningCode {
       const loaded = await this.#load(bundle, source);
       // A node that serves nothing may still have the definitions of its start file.
       if (this.phase === "running") this.#runtime.registry.checkReplacement(loaded.functions);
-      checkSchemasKnown(this.#runtime, loaded.functions);
       if (bundle !== undefined) this.#verified.set(bundle.id, loaded);
       for (const id of [...this.#verified.keys()].slice(0, -verifiedMax)) this.#verified.delete(id);
       return "";

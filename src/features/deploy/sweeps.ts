@@ -28,7 +28,7 @@ export class Sweeps {
     // A backlog that grows during a build says nothing about what sweeps can do.
     if (given.some(({ share }) => share < 1)) this.#backlogMs = Infinity;
     if (given.length < answers.length || given.some(isBusy)) return "wait";
-    const backlogMs = Math.max(...given.map((answer) => answer.backlogMs ?? 0));
+    const backlogMs = Math.max(...given.map((answer) => answer.backlogMs));
     if (backlogMs <= backlogMsMax || backlogMs > shrunkShareMax * this.#backlogMs) return "switch";
     this.#backlogMs = backlogMs;
     this.count += 1;
@@ -37,6 +37,6 @@ export class Sweeps {
 }
 
 /** Whether a node is building or sweeping. */
-export function isBusy({ share, isSweeping = false }: Preparation): boolean {
+export function isBusy({ share, isSweeping }: Preparation): boolean {
   return share < 1 || isSweeping;
 }

@@ -22,8 +22,8 @@ const relaysMax = 32;
 export const onPrefix = "(on)";
 
 /**
- * The mark of a `ctx.follow` by a key that follows the source already. Releases up to 0.7.0 neither
- * write nor read it.
+ * The mark of a `ctx.follow` by a key that follows the source already. Calls that releases up to
+ * 0.7.0 have stored lack it.
  */
 type Renewal = readonly [] | readonly [isRenewal: true];
 

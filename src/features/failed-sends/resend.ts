@@ -6,7 +6,7 @@ import { encodeValue } from "../../codec/value-bytes.ts";
 import { aliasOf, aliasRecord } from "../../runtime/context/work.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-import { clusterMs, isUpgraded, type TurnServices } from "../../runtime/turns/turn-services.ts";
+import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { SendId, SendRequest } from "../../state/envelope/send.ts";
 
@@ -18,7 +18,7 @@ type Failed = SendId & SendRequest;
 /** Returns the sends that a retry takes, the last of which is the call itself. */
 export function sendsOfRetry(draft: Draft, failed: Failed, services: TurnServices): SendRequest[] {
   const { functionName, key, writer, number } = failed;
-  if (!isUpgraded(services) || services.registry.isStateless(functionName)) return [failed];
+  if (services.registry.isStateless(functionName)) return [failed];
   const input = encodeValue([outboxCaller(draft.entity.name, writer), number]).slice();
   return [{ functionName, key, operation: announceOperation, input }, failed];
 }

@@ -47,8 +47,6 @@ type Edit = (draft: Draft) => void;
 
 /** The number of subscriptions that end a page, or that one commit writes. */
 const followsAtOnce = 1_024;
-/** The first protocol whose nodes answer the requests of this file. */
-const protocol = 15;
 
 export async function followsIn(runtime: Runtime, question: Question): Promise<Page> {
   const follows: Follow[] = [];
@@ -78,8 +76,6 @@ export function feedsOf(runtime: Runtime, sources: readonly EntityName[]): (Feed
 }
 
 export class LostFollowers {
-  /** Whether some nodes are too old to take part, so that their keys are not mended. */
-  areIncomplete = false;
   readonly #runtime: Runtime;
   /** The functions whose keys can follow others. */
   readonly #functions: readonly string[];
@@ -168,7 +164,6 @@ export class LostFollowers {
 
   async #collect(partition: PartitionId, functionName: string): Promise<void> {
     const runtime = this.#runtime;
-    if (this.#leavesOut(runtime.routes.primaryOf(partition))) return;
     for (let after: string | null = ""; after !== null;) {
       const question: Question = { partition, functionName, after };
       const { follows, last } = await askSurvivor(runtime, partition, followsRequest, question);
@@ -188,7 +183,7 @@ export class LostFollowers {
     const byNode = new Map<NodeId, EntityName[]>();
     for (const source of new Set(follows.map(([, name]) => name))) {
       const node = runtime.routes.primaryOf(runtime.partitions.partitionOf(source));
-      if (this.#isWaiting(source) || this.#leavesOut(node)) continue;
+      if (this.#isWaiting(source)) continue;
       if (byNode.get(node)?.push(source) === undefined) byNode.set(node, [source]);
     }
     const feedIds = new Map<EntityName, string>();
@@ -228,17 +223,6 @@ export class LostFollowers {
 
   #isWaiting(name: EntityName): boolean {
     return this.#waiting.has(this.#runtime.partitions.partitionOf(name));
-  }
-
-  /**
-   * Whether a node must be left out, which is noted. One that is out of reach is not: asking it
-   * fails, and the attempt is repeated.
-   */
-  #leavesOut(node: NodeId): boolean {
-    const { self, requests, format } = this.#runtime;
-    const isTooOld = node !== self && requests.reaches(node) && !format.speaks(node, protocol);
-    this.areIncomplete ||= isTooOld;
-    return isTooOld;
   }
 }
 

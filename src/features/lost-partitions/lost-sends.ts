@@ -25,7 +25,7 @@ export const arrivalsRequest: RequestName<readonly Send[], readonly Arrival[]> =
 type Send = readonly [target: EntityName, caller: string, number: number, sentAt: number];
 /**
  * A send that is `due` has not run. It is delivered, and so is one that was `refused`, which gets the
- * same answer again. Nodes of protocol 14 call both `due`.
+ * same answer again.
  */
 type Arrival = "done" | "due" | "refused" | "unknown";
 /** What each lost partition is loaded from. */

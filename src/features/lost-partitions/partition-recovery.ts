@@ -184,7 +184,6 @@ export class PartitionRecovery {
       outcome.lostCount -= partitions.length;
       outcome.refoundedCount += partitions.length;
       addSettlement(outcome, settlement);
-      if (followers.areIncomplete) outcome.mayLackFollowers = true;
       if (lostReleases.length > 0) outcome.lostReleases = lostReleases;
       outcome.duplicateCount += duplicates.length;
       outcome.duplicates = [...outcome.duplicates, ...duplicates].slice(0, examplesMax);

@@ -38,9 +38,9 @@ interface Answer extends Condition {
 interface Condition {
   readonly isFounding: boolean;
   readonly hasBucket: boolean;
-  /** When the process started, and when it last lost a link, or 0. Nodes of protocol 14 say neither. */
-  readonly startedAt?: HybridTime;
-  readonly unlinkedAt?: HybridTime;
+  /** When the process started, and when it last lost a link, or 0. */
+  readonly startedAt: HybridTime;
+  readonly unlinkedAt: HybridTime;
 }
 
 export interface Survey {
@@ -121,8 +121,8 @@ export async function survey(runtime: Runtime, question: Question): Promise<Surv
  * broke. If all survivors have started since, none has seen that, and the first start takes its place.
  */
 export function cutOffTime({ answers }: Survey): HybridTime {
-  const firstStart = Math.min(...answers.map(({ startedAt }) => startedAt ?? Infinity));
-  return Math.max(firstStart, ...answers.map(({ unlinkedAt }) => unlinkedAt ?? 0));
+  const firstStart = Math.min(...answers.map(({ startedAt }) => startedAt));
+  return Math.max(firstStart, ...answers.map(({ unlinkedAt }) => unlinkedAt));
 }
 
 /**

@@ -11,7 +11,7 @@ const known = new WeakMap<RegisteredFunction, Record<"ofTurns" | "ofSites", stri
 
 /**
  * Returns a hash of a function's `version` and source text, excluding any code that it calls. For
- * turns, the hash covers handlers, queries and `migrate`, and must match what older nodes compute.
+ * turns, the hash covers handlers, queries and `migrate`.
  * @returns "" if the function is not defined on this node
  */
 export function fingerprintOf(registry: Registry, { functionName, operation }: CallName): string {

@@ -8,7 +8,7 @@ import { plainMetadata } from "../../model/call-metadata.ts";
 import type { Timers } from "../../platform/platform.ts";
 import { MessageChannel } from "../../transport/message-channel.ts";
 import type { Transport } from "../../transport/transport.ts";
-import { protocolMax, protocolMin } from "../../wire/agreement.ts";
+import { protocol } from "../../model/version.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { clientFrameLimits } from "../../wire/codecs/client-codecs.ts";
 import { credentialsFeature, type CallMessage } from "../../wire/messages.ts";
@@ -48,8 +48,7 @@ function warn(address: string, warning: Warning, { transport, timers }: World): 
           const features = [credentialsFeature];
           channel.send({
             type: "hello",
-            protocolMin,
-            protocolMax,
+            protocol,
             features,
             channel: "data",
             cluster,

@@ -98,7 +98,7 @@ export class ClaimWatch<Key> {
     const watched = { claim, silentCount: 0 };
     if (claim.node === this.#runtime.self || !task.hasUnusedClaim) return watched;
     void this.#nudge(claim).then((hasRun) => {
-      if (hasRun !== false) return;
+      if (hasRun) return;
       watched.silentCount = silentRoundsMax + 1;
       this.#onLost(key);
     });
@@ -106,7 +106,7 @@ export class ClaimWatch<Key> {
   }
 
   /** Resolves with whether the claim's node has the run. A node that cannot be reached has none. */
-  #nudge({ node, id }: Claim): Promise<boolean | null> {
+  #nudge({ node, id }: Claim): Promise<boolean> {
     const { requests } = this.#runtime;
     return requests
       .ask(node, nudgeOperation, id, { timeoutMs: requestTimeoutMs })

@@ -68,9 +68,9 @@ export const heartbeatOperation: RequestName<readonly Heartbeat[], readonly bool
   "(task-heartbeat)";
 /**
  * The request that makes a run check its claim. The input is the claim's id. The answer says whether
- * the node has that run, and is `null` before protocol 15.
+ * the node has that run.
  */
-export const nudgeOperation: RequestName<string, boolean | null> = "(task-nudge)";
+export const nudgeOperation: RequestName<string, boolean> = "(task-nudge)";
 
 export const heartbeatMs = 1_000;
 export const requestTimeoutMs = 10_000;

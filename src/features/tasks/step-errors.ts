@@ -27,7 +27,7 @@ const plainDataBounds = { depthMax: maxValueDepth - 2, nodesMax: limits.valueNod
 
 /**
  * Converts an error to its recorded form. Data that is too large or is not a value is left out.
- * Nodes of 0.7.0 refuse a record that exceeds the limits of one value, so such data is encoded.
+ * Data that would take its record beyond the limits of one value is stored as bytes.
  */
 export function errorOf({ code, message, data }: LatticeError): RecordedError {
   let encodedData: Uint8Array | undefined;

@@ -60,7 +60,7 @@ export interface Claim {
   readonly reportCount: number;
   /** How many processes have lost a claim on the task since it last recorded progress. */
   readonly lostCount: number;
-  /** Those processes. A node of version 0.7.0 ignores this list, and leaves it out of its claims. */
+  /** Those processes. Claims that version 0.7.0 has stored lack this list. */
   readonly lostBy?: readonly ProcessId[];
 }
 

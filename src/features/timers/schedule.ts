@@ -21,7 +21,6 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import { drawId } from "../../runtime/context/drawing.ts";
 import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
-import type { Runtime } from "../../runtime/feature.ts";
 import { nextTimeOf } from "../../state/envelope/calendar.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
 import { timerInputBytesMax, type TimerSetting } from "../../state/envelope/timers.ts";
@@ -35,9 +34,7 @@ import {
   type ValueCodec,
 } from "../../runtime/turns/turn-services.ts";
 
-type Scheduling = TurnServices & Pick<Runtime, "format">;
-
-export function timerMembers(services: Scheduling): Record<string, ContextMember> {
+export function timerMembers(services: TurnServices): Record<string, ContextMember> {
   return {
     schedule:
       (turn) =>
@@ -70,10 +67,9 @@ interface ScheduleRequest {
 
 /**
  * Sets a timer as part of the turn, and returns its id.
- * @throws LatticeError `not_found`, `invalid_argument`, `too_large` or `overloaded`;
- *   `failed_precondition` for a calendar timer until the cluster's upgrade is finished
+ * @throws LatticeError `not_found`, `invalid_argument`, `too_large` or `overloaded`
  */
-function schedule(turn: Turn, services: Scheduling, request: ScheduleRequest): string {
+function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest): string {
   const { handler, when } = request;
   checkHandler(turn, handler);
   const { store, platform, values } = services;
@@ -84,7 +80,6 @@ function schedule(turn: Turn, services: Scheduling, request: ScheduleRequest): s
   const input = inputOf(request.input, values);
   const timer = { id, operation: handler, input, ...due };
   if (typeof due.every !== "object") return set(turn, timer);
-  requireCalendars(turn, services);
   return setByCalendar(turn, timer, due.every);
 }
 
@@ -101,15 +96,6 @@ function setByCalendar(turn: Turn, timer: TimerSetting, calendar: Calendar): str
     (pending.principal ?? "") === turn.request.metadata.principal;
   // A timer that stays is still the same work, so a run that was interrupted repeats no calls.
   return isSame ? timer.id : set(turn, { ...timer, at: pending.at });
-}
-
-/** Refuses a calendar timer while nodes that cannot run it may be members, and tells the caller why. */
-function requireCalendars(turn: Turn, { format }: Scheduling): void {
-  try {
-    format.require(13, "a calendar timer");
-  } catch (error) {
-    throw turn.letPass(error as LatticeError);
-  }
 }
 
 /**

@@ -255,7 +255,7 @@ export class TimerDriver {
   #end(draft: Draft, task: TimerTask, address: EntityAddress): Work {
     const { name, functionName } = address;
     const own = nameOfTimer(task.timer, draft.entity, this.#runtime.values);
-    const work = workUnder(own, this.#runtime, draft.entity);
+    const work = workUnder(own, draft.entity);
     const parked = this.#giveUp(draft, task, address);
     if (parked === undefined || !draft.entity.dedupe.knows(lastingName(work.caller, name)))
       return work;

@@ -29,8 +29,6 @@ export interface BranchHost {
   forget(branch: Branch): void;
 }
 
-/** The first protocol version whose nodes pass probes through locks. */
-const lockProbesProtocol = 15;
 /** A branch is dropped if its coordinator does not answer within this time. That is always safe. */
 const coordinatorTimeoutMs = 5_000;
 
@@ -100,9 +98,8 @@ export class Branch implements LockOwner {
 
   /** Passes a probe for deadlocks on to the attempt's root, which knows all its open calls. */
   async follow(probe: Probe): Promise<Finding> {
-    const { self, format, requests } = this.#host.runtime;
+    const { requests } = this.#host.runtime;
     const { coordinator, id } = this.rank;
-    if (coordinator !== self && !format.speaks(coordinator, lockProbesProtocol)) return "unknown";
     const finding = await requests
       .ask(coordinator, followRequest, [id, probe], { timeoutMs: probeTimeoutMs })
       .catch((): Finding => "unknown");

@@ -76,7 +76,7 @@ export const abortRequest: RequestName<string, null> = "(tx-abort)";
 /** Returns whether the attempt is still running afterwards. */
 export const conflictRequest: RequestName<readonly [attempt: string, Conflict], boolean> =
   "(tx-conflict)";
-/** Has a coordinator pass a probe for deadlocks along the open calls of an attempt. Since protocol 15. */
+/** Has a coordinator pass a probe for deadlocks along the open calls of an attempt. */
 export const followRequest: RequestName<readonly [attempt: string, Probe], Finding> = "(tx-follow)";
 
 export const callOperation = "(tx-call)";

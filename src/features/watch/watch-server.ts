@@ -113,9 +113,9 @@ export class WatchServer {
     return this.#watchers.count + this.#forwarded.count;
   }
 
-  watch({ link, principal, isStaying }: ConnectedClient, message: WatchMessage): void {
+  watch({ link, principal }: ConnectedClient, message: WatchMessage): void {
     this.#inTurn(() => {
-      this.#begin(link, message, principal, message.forward ?? isStaying);
+      this.#begin(link, message, principal, message.forward === true);
     });
   }
 

@@ -11,23 +11,17 @@
  *   GET  /admin/failed?kind=&after=   one page of all failed work; also `/cart`, `/cart/alice`
  *   POST /admin/retry-failed/cart/alice?id=ID   retries one item; also `discard-failed`
  *   POST /admin/retry-failed?all=true all that match the filters of the list, with progress
- *   GET  /admin/refused?after=&limit= one page of the refused sends; also `/cart`, `/cart/alice`
- *   POST /admin/redeliver/cart/alice?id=ID   sends one of them again
- *   POST /admin/discard/cart/alice?id=ID     drops it, or a pending send
+ *   POST /admin/discard/cart/alice?id=ID     drops a pending or failed send
  *   POST /admin/discard/cart/alice?to=mail   drops its pending sends to a function or key
- *   POST /admin/redeliver?all=true    all of them, with progress; also `/cart`, and `discard`
  *   POST /admin/release/cart/alice    ends the quarantine of a key; also `/cart`
  *   POST /admin/cancel/chat/alice?task=ID    cancels a task; with `&force=true`, without `onEnd`
  *   POST /admin/cancel/chat/alice?timer=ID   cancels a timer
  *   GET  /admin/tasks?status=failed   one page of the tasks; also `/chat`, `/chat/alice`
  *   GET  /admin/task/chat/alice?id=ID        one task with its steps
- *   POST /admin/retry-tasks/chat/alice?id=ID retries a failed task; also `discard-tasks`
- *   POST /admin/retry-tasks?all=true  all that match the filters of the list, with progress
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to drain
  *   POST /admin/forget/NODE           the process known as this node will not return
  *   POST /admin/forget?start-empty    begins lost partitions anew; with the flag, even without a bucket
- *   POST /admin/upgrade/finish        raises the format of the cluster
  *   GET  /admin/export/17             the keys of a partition (`transfer-route.ts`)
  *   POST /admin/import                writes keys
  *   POST /admin/job                   migrates, calls or deletes many keys (`job-route.ts`)
@@ -50,10 +44,8 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import type { NodeStats } from "../../node/stats.ts";
-import { finishUpgrade } from "../../runtime/cluster/finish-upgrade.ts";
 import { intervene } from "../../runtime/calls/interventions.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
-import type { TaskAction } from "../../views/task-views.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { streamHeaders } from "../event-stream.ts";
 import { checkMethod } from "../router.ts";
@@ -68,7 +60,6 @@ import { inspectionOf } from "../views/inspection.ts";
 import { nodesOf } from "../views/nodes.ts";
 import { overviewOf } from "../views/overview.ts";
 import { quarantineOf } from "../views/quarantine.ts";
-import { refusedOf } from "../views/refused.ts";
 import { ringOf } from "../views/ring.ts";
 import { slowCallsOf } from "../views/slow-calls.ts";
 import { survey } from "../views/survey.ts";
@@ -83,9 +74,7 @@ import { checkDeploy, deploy, rollBack } from "./deploy-route.ts";
 import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
 import { answerJob } from "./job-route.ts";
-import { resolveAll } from "./resolve-all.ts";
 import { resolveFailed } from "./resolve-failed.ts";
-import { resolveTask, resolveTasks } from "./resolve-tasks.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
 type Answer = HttpAnswer | Promise<HttpAnswer>;
@@ -119,10 +108,6 @@ const questions: Readonly<Record<string, Page>> = {
     json(await failuresOf(node, principal, functionName)),
   failed: async (node, request) =>
     json(await failedOf(node, failedQueryOf(node, request, ["after", "limit"]))),
-  refused: async (node, { principal, query }, sender) => {
-    const { after, limit } = Object.fromEntries(new URLSearchParams(query));
-    return json(await refusedOf(node, principal, { sender: sender.join("/"), after, limit }));
-  },
   tasks: async (node, request) => json(await tasksOf(node, taskQueryOf(node, request))),
   task: async (node, request) => json(await taskOf(node, request)),
   quarantine: async (node, { principal }) => json(await quarantineOf(node, principal)),
@@ -151,21 +136,10 @@ const orders: Readonly<Record<string, Page>> = {
     node.forget(id);
     return json({ forgotten: id });
   },
-  upgrade: async ({ parts }, _, words) => {
-    if (words.join("/") === "finish") return json(await finishUpgrade(parts));
-    throw new LatticeError("not_found", "to finish an upgrade, post to /admin/upgrade/finish");
-  },
-  redeliver: async (node, request, sender) => {
-    if (isForAll(request)) return answerAll(node, request, "redeliver");
-    const id = sendIdIn(request);
-    await node.redeliver(sender.join("/"), id);
-    return json({ redelivered: id });
-  },
   discard: async (node, request, sender) => {
     const target = targetIn(request);
     if (target !== null)
       return json({ count: await discardPendingTo(node, sender.join("/"), target) });
-    if (isForAll(request)) return answerAll(node, request, "discard");
     const id = sendIdIn(request);
     await node.discardFailed(sender.join("/"), id);
     return json({ discarded: id });
@@ -173,8 +147,6 @@ const orders: Readonly<Record<string, Page>> = {
   "retry-failed": async (node, request) => progress(await resolveFailed(node, request, "retry")),
   "discard-failed": async (node, request) =>
     progress(await resolveFailed(node, request, "discard")),
-  "retry-tasks": (node, request) => answerTasks(node, request, "retry"),
-  "discard-tasks": (node, request) => answerTasks(node, request, "discard"),
   release: async ({ parts }, _, target) =>
     json({
       released: (await parts.feature(quarantineFeature)?.quarantine.release(target.join("/"))) ?? 0,
@@ -222,31 +194,6 @@ export function answerAdmin(node: LatticeNode, request: AdmittedRequest): Answer
   return found(node, request, words);
 }
 
-function isForAll({ query }: AdmittedRequest): boolean {
-  const parameters = new URLSearchParams(query);
-  return parameters.get("all") === "true" && !parameters.has("id");
-}
-
-/** Redelivers or discards all refused sends. */
-async function answerAll(
-  node: LatticeNode,
-  { principal, path }: AdmittedRequest,
-  action: "redeliver" | "discard",
-): Promise<HttpAnswer> {
-  const steps = await resolveAll(node, principal, { action, sender: path.slice(1).join("/") });
-  return progress(steps);
-}
-
-async function answerTasks(
-  node: LatticeNode,
-  request: AdmittedRequest,
-  action: TaskAction,
-): Promise<HttpAnswer> {
-  if (isForAll(request)) return progress(await resolveTasks(node, request, action));
-  const id = await resolveTask(node, request, action);
-  return json(action === "retry" ? { retried: id } : { discarded: id });
-}
-
 /** Streams the steps of long work as server-sent events. */
 function progress(steps: AsyncIterable<object>): HttpAnswer {
   async function* events(): AsyncGenerator<string> {
@@ -258,14 +205,14 @@ function progress(steps: AsyncIterable<object>): HttpAnswer {
 function targetIn({ query }: AdmittedRequest): string | null {
   const parameters = new URLSearchParams(query);
   const target = parameters.get("to");
-  if (target === null || !(parameters.has("id") || parameters.has("all"))) return target;
-  throw new LatticeError("invalid_argument", "give only one of ?id=, ?all= and ?to=");
+  if (target === null || !parameters.has("id")) return target;
+  throw new LatticeError("invalid_argument", "give either ?id= or ?to=");
 }
 
 function sendIdIn({ query }: AdmittedRequest): string {
   const id = new URLSearchParams(query).get("id");
   if (id !== null) return id;
-  throw new LatticeError("invalid_argument", "add ?id= with an id from /admin/refused");
+  throw new LatticeError("invalid_argument", "add ?id= with an id from /admin/inspect");
 }
 
 /** Returns the node's statistics, without the keys that the principal may not list. */

@@ -5,8 +5,7 @@
  *   POST /admin/cut                   takes a cut; answers with its id and who holds each partition
  *   POST /admin/cut/ID                keeps it for another minute
  *   POST /admin/cut/ID?end            frees it
- *   POST /admin/restore?step=&backup= one step of a restore for the keys in the body, at any node;
- *                                     upgradedAt= repeats that field of the manifest, if it has one
+ *   POST /admin/restore?step=&backup= one step of a restore for the keys in the body, at any node
  */
 import { restoreSteps } from "../../features/backup/restore-key.ts";
 import type { Cut } from "../../features/backup/take-cut.ts";
@@ -19,10 +18,7 @@ import { unmarked } from "./format-mark.ts";
 import { readEntry } from "../../features/backup/lines/long-lines.ts";
 import { writeLines, type WrittenLines } from "./transfer-route.ts";
 
-type TakenCut = Omit<Cut, "at"> & {
-  readonly at: string;
-  readonly upgradedAt: number | undefined;
-};
+type TakenCut = Omit<Cut, "at"> & { readonly at: string };
 
 const backupIdLengthMax = 64;
 
@@ -41,7 +37,7 @@ export async function answerCut(
     return { id };
   }
   const cut = await node.backups.takeCut();
-  return { ...cut, at: isoTime(cut.at), upgradedAt: node.parts.upgrade.saved };
+  return { ...cut, at: isoTime(cut.at) };
 }
 
 /**
@@ -49,7 +45,7 @@ export async function answerCut(
  * @throws LatticeError `invalid_argument`
  */
 export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promise<WrittenLines> {
-  const { foundation, format } = node.parts;
+  const { foundation } = node.parts;
   const options = new URLSearchParams(request.query);
   const step = restoreSteps.find((known) => known === options.get("step"));
   const backup = options.get("backup") ?? "";
@@ -57,15 +53,9 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
     const wanted = `step= one of ${restoreSteps.join(", ")}, and backup= the sha256 of its manifest`;
     throw new LatticeError("invalid_argument", `add ${wanted}`);
   }
-  const upgradedAt = options.get("upgradedAt");
-  if (upgradedAt !== null && !/^\d{1,15}$/.test(upgradedAt))
-    throw new LatticeError("invalid_argument", "upgradedAt= must be the number in the manifest");
   node.parts.fence.begin();
-  // Handlers run during the later steps, so those must not move the time.
-  if (step === "reserve")
-    node.parts.upgrade.inherit(upgradedAt === null ? undefined : Number(upgradedAt));
   return writeLines(node, request, async (line) => {
-    const entry = unmarked(await readEntry(line, foundation.platform), format);
+    const entry = unmarked(await readEntry(line, foundation.platform));
     if (!("image" in entry))
       throw new LatticeError(
         "invalid_argument",

@@ -3,8 +3,7 @@
  *
  *   POST /admin/deploy?file=functions.ts     the body is a bundle
  *          &trialMs=…                        how long one node tries it first
- *   POST /admin/check-deploy?file=…          the same, but it only reports. It is no option of
- *                                            `deploy`, which an older node would ignore
+ *   POST /admin/check-deploy?file=…          the same, but it only reports
  *   POST /admin/rollback?to=3                without `to`, one release back
  *          &id=…                             a repeated request creates no second release
  *          &by=…                             the author, if there is no `auth`
@@ -13,7 +12,7 @@
 import { codeFunction } from "../../features/deploy/code-store.ts";
 import type { Deployed, Deploys } from "../../features/deploy/deploys.ts";
 import type { Order } from "../../features/deploy/releases.ts";
-import type { CheckProgress, Finding, Impact, Surveyed } from "../../model/deploy-impact.ts";
+import type { CheckProgress, Impact, Surveyed } from "../../model/deploy-impact.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { isGranted } from "../../model/principal.ts";
@@ -54,8 +53,7 @@ export async function checkDeploy(
  * Removes what the principal may not read, because the output of deploys ends up in build logs.
  * States and error messages need `operate`, as an export does. For keys, `list` is enough.
  */
-function shownTo<T extends Surveyed>({ principal, query }: AdmittedRequest, found: T): T {
-  const answer = new URLSearchParams(query).has("misfits") ? found : withoutMisfits(found);
+function shownTo<T extends Surveyed>({ principal }: AdmittedRequest, answer: T): T {
   if (isGranted(principal, "operate")) return answer;
   const shown = (one: Impact): Impact => ({
     ...one,
@@ -72,20 +70,6 @@ function shownTo<T extends Surveyed>({ principal, query }: AdmittedRequest, foun
     ...(impact && { impact: impact.map(shown) }),
     ...(types && { types: types.map(shown) }),
   };
-}
-
-/** The command of 0.7.0 cannot print a `misfit`, so it gets the closest type that fails a check. */
-function withoutMisfits<T extends Surveyed>(answer: T): T {
-  const known = (finding: Finding): Finding =>
-    finding.type === "misfit"
-      ? {
-          ...finding,
-          type: "migrate-failed",
-          detail: `the schema of ${finding.detail} rejects them`,
-        }
-      : finding;
-  const impact = answer.impact?.map((one) => ({ ...one, findings: one.findings.map(known) }));
-  return { ...answer, ...(impact && { impact }) };
 }
 
 function trialMsOf(request: AdmittedRequest): number | undefined {

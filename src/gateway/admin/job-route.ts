@@ -16,7 +16,6 @@ import { noBytes } from "../../model/empty.ts";
 import {
   deletesFunction,
   type Job,
-  type JobListing,
   type JobPlan,
   type JobStep,
   type StepResult,
@@ -66,7 +65,7 @@ const rules = {
 export async function answerJob(
   node: LatticeNode,
   request: AdmittedRequest,
-): Promise<JobPlan | JobListing | StepResult> {
+): Promise<JobPlan | Record<string, never> | StepResult> {
   // Like an export, a job shows the names of keys, and what their code throws.
   demand(request, "observe");
   const body = inputOf(bodyText(await request.http.readBody(limits.clientPayloadBytesMax)));
@@ -88,7 +87,7 @@ export async function answerJob(
   const isResumed = new URLSearchParams(request.query).has("resumed");
   if (isListing) {
     await node.parts.feature(jobsFeature)!.listKeys(job, isResumed);
-    return { isListed: true };
+    return {};
   }
   return isStep ? forward(node, job) : planOf(node, job, seal);
 }

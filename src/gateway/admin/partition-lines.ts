@@ -23,7 +23,7 @@ export async function* partitionLines(
   partition: PartitionId,
   { namesUnfinished = false, namesOmissions = false, ...options }: LineOptions,
 ): AsyncGenerator<string, void> {
-  const { format, foundation } = node.parts;
+  const { foundation } = node.parts;
   const omissions = new Omissions();
   let text = "";
   const skip = (name: EntityName): void => {
@@ -37,8 +37,7 @@ export async function* partitionLines(
   };
   for await (const entries of node.readPartition(partition, wanted)) {
     for (const entry of entries) {
-      const mark = (part: string): string =>
-        "image" in entry ? marked(part, format.current) : part;
+      const mark = (part: string): string => ("image" in entry ? marked(part) : part);
       text += omissions.upTo(entry);
       if (isLong(entry)) {
         let from = 1;

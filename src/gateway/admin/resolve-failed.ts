@@ -10,7 +10,7 @@ import type { AdmittedRequest } from "../authorization.ts";
 import { failedQueryOf } from "../views/failed-query.ts";
 import { failedOf } from "../views/failed.ts";
 import { setAsideOf, sinkOf, sinksIn } from "../views/set-aside.ts";
-import { sendJobs } from "./resolve-all.ts";
+import { sendJobs } from "./resolve-sends.ts";
 import { operationOf, resolveTask, taskJobs } from "./resolve-tasks.ts";
 import { Sweep, type Jobs } from "./sweep.ts";
 

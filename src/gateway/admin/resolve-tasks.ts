@@ -2,7 +2,7 @@
  * Retries or discards failed tasks. Work on many follows the pages of the list, in which a task
  * keeps its place, so one that fails again is not visited twice.
  */
-import { checkKnownNames, quote } from "../../definition/checks/known-names.ts";
+import { quote } from "../../definition/checks/known-names.ts";
 import {
   discardTaskOperation,
   forceRetryTaskOperation,
@@ -15,14 +15,12 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { TaskQuery } from "../../node/reports/task-list.ts";
 import { intervene } from "../../runtime/calls/interventions.ts";
 import { uncoveredNotes } from "../../views/failure-rows.ts";
-import type { ListedTaskView, TaskAction, SweepProgress } from "../../views/task-views.ts";
+import type { ListedTaskView, TaskAction } from "../../views/task-views.ts";
 import type { AdmittedRequest } from "../authorization.ts";
-import { taskQueryOf } from "../views/task-query.ts";
-import { gatherTasks, taskOf, tasksOf } from "../views/tasks.ts";
+import { gatherTasks, taskOf } from "../views/tasks.ts";
 import { Sweep, type Job, type Jobs } from "./sweep.ts";
 
 const pageSize = 2_000;
-const parameters = ["all", "force", "name", "status", "olderThanMs", "newerThanMs"];
 
 const counters = {
   done: "count",
@@ -37,41 +35,20 @@ const refusals = {
 } as const;
 
 /**
- * Retries or discards the task that a request names, and returns its id.
+ * Retries or discards the task that a request names.
  * @throws LatticeError `failed_precondition` if its key refuses, and as `taskOf` does
  */
 export async function resolveTask(
   node: LatticeNode,
   request: AdmittedRequest,
   action: TaskAction,
-): Promise<string> {
+): Promise<void> {
   const task = await taskOf(node, request, { onlyFailed: true });
   const result = await resolve(node, task, operationOf(request, action));
-  if (result === "done") return task.id;
+  if (result === "done") return;
   const warning = result === "needs-force" && task.warning !== undefined ? `: ${task.warning}` : "";
   const code = result === "gone" ? "not_found" : "failed_precondition";
   throw new LatticeError(code, `task ${quote(task.id)}: ${refusals[result]}${warning}`);
-}
-
-/**
- * Returns the steps of the work on all matching tasks, which advances only while they are read.
- * @throws LatticeError `invalid_argument`, and as `tasksOf` does
- */
-export async function resolveTasks(
-  node: LatticeNode,
-  request: AdmittedRequest,
-  action: TaskAction,
-): Promise<AsyncIterable<SweepProgress>> {
-  // A misspelt filter must not widen the action.
-  checkKnownNames(action, "parameter", [...new URLSearchParams(request.query).keys()], parameters);
-  const filter = taskQueryOf(node, request);
-  if (!filter.statuses.includes("failed"))
-    throw new LatticeError("invalid_argument", `${action} is only for failed tasks`);
-  const [from, until] = filter.started;
-  const started = [from, Math.min(until, node.parts.clusterNow())] as const;
-  const query = { ...filter, statuses: ["failed"], started };
-  const sweep = new Sweep(node, (await tasksOf(node, query)).count);
-  return sweep.run(taskJobs(sweep, query, operationOf(request, action)));
 }
 
 export function operationOf({ query }: AdmittedRequest, action: TaskAction): string {

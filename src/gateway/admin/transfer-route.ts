@@ -140,18 +140,14 @@ export async function importLines(
     isUnedited: options.has("unedited"),
     isOneOfMany: true,
   };
-  const { registry, format, foundation } = node.parts;
+  const { registry, foundation } = node.parts;
   const isTable = (functionName: string, field: string): boolean =>
     registry.has(functionName) && registry.find(functionName).shape[field]?.kind === "table";
   const fromVersion = pinnedVersions(options.getAll("from-version"), registry);
   const withVersion = versionStater(fromVersion, registry);
   const written = await writeLines(node, request, async (line, warn) => {
     if (options.has("delete")) return deleteKey(node, request, bodyText(line), how);
-    const entry = unmarked(
-      await readEntry(line, foundation.platform, isTable),
-      format,
-      how.isDryRun,
-    );
+    const entry = unmarked(await readEntry(line, foundation.platform, isTable));
     return node.writeState(withVersion(entry), {
       ...how,
       warn,

@@ -27,7 +27,7 @@ import { strainRemarks } from "./strained-nodes.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { taskFieldsOf } from "./tasks.ts";
 import { troublesOf } from "./troubles.ts";
-import { upgradeFindingOf } from "./upgrade.ts";
+import { versionsFindingOf } from "./versions.ts";
 
 /** The smallest cluster that still has a majority after one crash. */
 const nodesForSafety = 3;
@@ -55,7 +55,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
-    refusedOf(node, principal, { sender: "", limit: "1" }),
+    refusedOf(node, principal),
     lostSendsOf(node),
     fullOutboxesOf(node, principal),
     quarantineOf(node, principal),
@@ -106,7 +106,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...setupFindingsOf(setup),
     ...misfitFindingsOf(misfits),
     ...bucketFindingsOf(health, now),
-    upgradeFindingOf(node.parts.format.stages, health),
+    versionsFindingOf(health),
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),
     ...failing,
@@ -131,8 +131,7 @@ export function setupFindingsOf(setup: Survey<"setup">): readonly Finding[] {
 }
 
 function refusedSends(view: RefusedView): Finding {
-  const { count, sends, notReported, missingPartitions } = view;
-  const [oldest] = sends;
+  const { count, oldest, notReported, missingPartitions } = view;
   const missing =
     notReported.length > 0 || missingPartitions === 0
       ? notReported.join(", ")
@@ -143,8 +142,8 @@ function refusedSends(view: RefusedView): Finding {
   return {
     isGood: false,
     what: `${counted(count, "refused send")}${gap}${example ?? ""}`,
-    advice: "fix the cause and redeliver them, or discard them; to list them",
-    command: ["refused"],
+    advice: "fix the cause and retry them, or discard them; to list them",
+    command: ["failed"],
   };
 }
 

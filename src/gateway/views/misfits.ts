@@ -1,4 +1,4 @@
-/** Names the nodes that are not in the cluster because their settings differ. */
+/** Names the nodes that are not in the cluster because their settings or protocols differ. */
 import type { Finding } from "../../views/views.ts";
 import type { Survey } from "./survey.ts";
 
@@ -18,9 +18,9 @@ export function misfitFindingsOf(reports: Survey<"misfits">): readonly Finding[]
   return [
     {
       ...(latest.agoMs < runningMs ? { isGood: false } : { isGood: true, isWarning: true }),
-      what: `nodes with other settings are not in this cluster: ${names.slice(0, namedMax).join(", ")}${more}; ${told}`,
+      what: `nodes with other settings or another protocol are not in this cluster: ${names.slice(0, namedMax).join(", ")}${more}; ${told}`,
       advice:
-        "restart them with this cluster's settings; if they have formed a cluster of their own, export its data first",
+        "restart them with this cluster's settings and version; if they have formed a cluster of their own, export its data first",
     },
   ];
 }

@@ -6,7 +6,6 @@ import { sum } from "../../views/sum.ts";
 import type { NodesView, NodeView } from "../../views/views.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
-import { versionOf } from "./upgrade.ts";
 
 /** Round trips are measured among at most this many nodes, because each pings all the others. */
 const roundTripNodesMax = 16;
@@ -38,7 +37,7 @@ export function nodeViewOf(
   const { status, upMs, loopDelayMs } = report;
   return {
     ...known,
-    version: versionOf(status),
+    version: status.version,
     ...(status.code && { release: status.code.release }),
     upMs,
     leads: status.primaries.length,
@@ -54,7 +53,6 @@ export function nodeViewOf(
 }
 
 function storageOf({ keys, disk, coldReads }: NodeStatus): Pick<NodeView, "storage"> {
-  if (keys === undefined) return {};
   const cold = coldReads && {
     keys: keys.cold.count,
     bytes: keys.cold.bytes,

@@ -21,7 +21,6 @@ import { evictedRefusalCountOf, lostSendsOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { taskFieldsOf } from "./tasks.ts";
 import { troublesOf } from "./troubles.ts";
-import { upgradeFindingOf } from "./upgrade.ts";
 
 export async function overviewOf(node: LatticeNode, principal: Principal): Promise<Overview> {
   const members = membersOf(node);
@@ -63,7 +62,6 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...full,
   ];
   const functions = [...load.values()].flatMap((report) => report.functions);
-  const { format } = node.parts;
   const saved = bucketFieldsOf(health, now);
   const statuses = [...health.values()].map(({ status }) => status);
   const [deployBuild] = buildRemarks(statuses, "deploy");
@@ -72,7 +70,6 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...certificateRemarks(statuses),
     ...(isWaiting ? [] : failingTimers),
   ];
-  const { isGood: _, ...upgrade } = upgradeFindingOf(format.stages, health);
   return {
     cluster: node.parts.settings.cluster,
     healthy: troubles.length === 0,
@@ -83,8 +80,6 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...(failingKeys.length > 0 && { failingKeys }),
     ...(savedAside.length > 0 && { savedAside }),
     ...(deployBuild && { deployBuild }),
-    format: format.current,
-    ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),
     ...(evictedRefusalCount > 0 && { evictedRefusalCount }),
     stuckTaskCount: sum([...health.values()], ({ status }) => status.stuckTasks?.withoutCode ?? 0),

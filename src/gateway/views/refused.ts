@@ -13,9 +13,8 @@ import {
 } from "../../node/reports/refused-sends.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
-import { refusedPageMax, type RefusedView, type Remark } from "../../views/views.ts";
+import { type RefusedView, type Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
-import { limitOf } from "./page-limit.ts";
 import { notReported, survey } from "./survey.ts";
 
 interface Wanted {
@@ -26,30 +25,10 @@ interface Wanted {
   readonly filter?: RefusedQuery["filter"];
 }
 
-/**
- * Returns one page of the cluster's refused sends.
- * @throws LatticeError `invalid_argument`; `not_found` for an unknown function; `permission_denied`
- *   for a key that the principal may not list
- */
-export async function refusedOf(
-  node: LatticeNode,
-  principal: Principal,
-  wanted: Wanted & { readonly limit?: string | undefined },
-): Promise<RefusedView> {
-  const { sender } = wanted;
-  const limit = limitOf(wanted.limit, refusedPageMax);
-  // One extra entry shows whether another page follows.
-  const { count, hiddenCount, found, ...gaps } = await gatherRefused(
-    node,
-    principal,
-    wanted,
-    limit + 1,
-  );
-  // A misspelt name must not read as good news. A function that was removed may still keep some.
-  if (count === 0 && sender !== "") node.registry.find(sender.split("/", 1)[0]!);
-  const sends = found.slice(0, limit).map(({ send }) => send);
-  const next = found.length > limit ? found[limit - 1]!.cursor : undefined;
-  return { count, hiddenCount, sends, next, ...gaps };
+/** Counts the cluster's refused sends, and finds the oldest. */
+export async function refusedOf(node: LatticeNode, principal: Principal): Promise<RefusedView> {
+  const { count, found, ...gaps } = await gatherRefused(node, principal, { sender: "" }, 1);
+  return { count, oldest: found[0]?.send, ...gaps };
 }
 
 /** Returns the oldest `limit` matching sends, each with the cursor that continues behind it. */
@@ -102,8 +81,8 @@ export async function lostSendsOf(node: LatticeNode): Promise<readonly Remark[]>
     {
       what: `${counted(count, "refused send")} dropped for lack of room`,
       advice:
-        "redeliver the remaining ones that you need; then, to discard the rest and acknowledge the loss",
-      command: ["discard", "--all"],
+        "retry the remaining ones that you need; then, to discard the rest and acknowledge the loss",
+      command: ["failed", "--kind", "send,event,timer", "--discard", "--all"],
     },
   ];
 }

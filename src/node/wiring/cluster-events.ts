@@ -45,7 +45,6 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.memory.look();
       parts.stalledLinks.look();
       parts.detours.look();
-      parts.upgrade.look();
       parts.clients.tellTime();
       parts.foundation.disk?.look();
       parts.partitions.backpressure.look();

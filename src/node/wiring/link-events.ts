@@ -4,7 +4,7 @@ import { processId } from "../../model/ids.ts";
 import type { LinkEvents } from "../../runtime/links/link-events.ts";
 import { RefusalLog } from "../../runtime/links/refusal-log.ts";
 import { unansweredRedialMs } from "../../runtime/partitions/peer-status-table.ts";
-import { tooOldAdvice } from "../../wire/agreement.ts";
+import { stopAllAdvice } from "../../wire/agreement.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { askForLeads } from "./ask-for-leads.ts";
 import { receive } from "./node-messages.ts";
@@ -16,9 +16,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
   return {
     linkUp: (peer) => {
       parts.wasLinked = true;
-      parts.format.linkUp(peer.id);
       parts.fence.linkUp(peer.id);
-      parts.upgrade.linkUp(peer.id);
       // A linked node never rebuilds its parts with a higher boot id, so it will not restore its
       // copies again.
       parts.foundation.disk?.releaseRestored();
@@ -91,8 +89,9 @@ function refusalEvents(
   const refusals = new RefusalLog(clock, logger);
   return {
     refused: (address, code, reason) => {
-      // A node that is too old to link cannot give the advice itself.
-      const message = code === "protocol_mismatch" ? `${reason} (${tooOldAdvice})` : reason;
+      // Not every release gives this advice itself.
+      const lacksAdvice = code === "protocol_mismatch" && !reason.endsWith(stopAllAdvice);
+      const message = lacksAdvice ? `${reason} (${stopAllAdvice})` : reason;
       if (code === "duplicate_node") {
         parts.foundation.fatal(new LatticeError("failed_precondition", message));
       } else if (code === "leaving" || code === "same_node") {
@@ -100,7 +99,9 @@ function refusalEvents(
         if (code === "same_node") parts.bootstrap.isSelf(address);
       } else {
         refusals.warn("a handshake was refused", address, { address, code, message });
-        if (!mismatches.has(code)) return;
+        // A takeover needs no link, because it goes through the bucket.
+        const takesOver = code === "protocol_mismatch" && parts.hooks.keeper?.takesOver === true;
+        if (!mismatches.has(code) || takesOver) return;
         const error = new LatticeError("incompatible", `${address} refused this node: ${message}`);
         if (code === "settings_mismatch") parts.bootstrap.differs(address, error);
         else parts.bootstrap.mismatch(address, error);

@@ -41,9 +41,6 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       parts.peers.diskTold(processId(peer.id, peer.boot), message);
       parts.partitions.peersChanged();
       return;
-    case "format":
-      parts.format.heard(peer.id, message);
-      return;
     case "generation":
       parts.fence.heard(message);
       return;

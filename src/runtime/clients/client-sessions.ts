@@ -14,8 +14,6 @@ import {
   callerFeature,
   credentialsFeature,
   noCookiesFeature,
-  principalProtocol,
-  stayingFeature,
   type CallMessage,
   type FailureMessage,
   type HelloMessage,
@@ -111,7 +109,7 @@ export class ClientSessions {
   isConnected(caller: string, principal: string, patienceMs: number): boolean {
     const now = this.#options.platform.clock.now();
     return (this.#byCaller.get(caller) ?? []).some((session) => {
-      if (session.principal.id !== principal || session.channel.protocol < 8) return false;
+      if (session.principal.id !== principal) return false;
       if (now - session.askedAt < patienceMs) return true;
       if (!session.hasAnswered) return false;
       session.askedAt = now;
@@ -223,7 +221,6 @@ export class ClientSessions {
       principal,
       link,
       channel,
-      isStaying: hello.features.includes(stayingFeature),
       caller: hello.features
         .find((one) => one.startsWith(callerFeature))
         ?.slice(callerFeature.length),
@@ -242,7 +239,7 @@ export class ClientSessions {
     this.#file(session, (others) => [...others, session]);
     channel.send(namingUser(this.#options.welcome(hello), principal, channel));
     channel.become({ incoming: "from-client", outgoing: "to-client" });
-    if (channel.protocol >= 8) this.#untimed.add(session);
+    this.#untimed.add(session);
     this.tellTime();
     channel.sendTable(this.#wholeTable());
     announceLargeFrames(channel);
@@ -382,7 +379,7 @@ function namingUser(
   { id }: Principal,
   { headers }: MessageChannel,
 ): WelcomeMessage {
-  if (id === "" || welcome.protocol < principalProtocol) return welcome;
+  if (id === "") return welcome;
   const features = [...welcome.features, ...(headers["cookie"] ? [] : [noCookiesFeature])];
   return { ...welcome, features, principal: id };
 }

@@ -6,6 +6,4 @@ export interface ConnectedClient {
   readonly link: number;
   /** The client's identity and grants, which can change when it renews its credentials. */
   readonly principal: Principal;
-  /** Whether the client's watches are forwarded, unless they say otherwise. */
-  readonly isStaying: boolean;
 }

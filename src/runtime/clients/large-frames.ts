@@ -2,7 +2,7 @@
 import type { MessageChannel } from "../../transport/message-channel.ts";
 import { LinkEncoder } from "../../wire/codecs/link-codec.ts";
 import { nodeFrameLimits } from "../../wire/codecs/node-codecs.ts";
-import { largeProtocol, slowLinkBytesPerSecond } from "../../wire/messages.ts";
+import { slowLinkBytesPerSecond } from "../../wire/messages.ts";
 
 /** Announcements hold no names, so one encoder serves all connections. */
 const encoder = new LinkEncoder(nodeFrameLimits);
@@ -10,7 +10,6 @@ encoder.become("to-client");
 
 /** Begins the announcements on a channel whose welcome has been written. */
 export function announceLargeFrames(channel: MessageChannel): void {
-  if (channel.protocol < largeProtocol) return;
   // Nothing may come before the welcome.
   channel.flush();
   channel.preface = announcementOf;

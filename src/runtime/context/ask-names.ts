@@ -5,7 +5,7 @@
 import type { CallName } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { noPosition, pathOf, type AskPath } from "../turns/ask-path.ts";
-import { clusterMs, isUpgraded, type TurnServices } from "../turns/turn-services.ts";
+import { clusterMs, type TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
 import { pathInId, shortIdOf } from "./call-id.ts";
 import { hasEarlierIds } from "./earlier-ids.ts";
@@ -30,9 +30,9 @@ export function nameOfCall(
   call: Pick<AskPath, "digest" | "repeat" | "ordinal" | "rank">,
 ): SettlingName {
   const { digest, repeat, ordinal, rank } = call;
-  const position = hasEarlierIds(turn, services) ? positionOf(turn, number) : noPosition;
-  // The callee must record every answer if this run's notes are not stored, or if 0.7.0 may run it again.
-  const runAt = turn.draft!.isFork || !isUpgraded(services) ? 0 : turn.draft!.hybridTime;
+  const position = hasEarlierIds(turn) ? positionOf(turn, number) : noPosition;
+  // The callee must record every answer if this run's notes are not stored.
+  const runAt = turn.draft!.isFork ? 0 : turn.draft!.hybridTime;
   const path = { position, parent: parentOf(turn), digest, repeat, ordinal, rank, runAt };
   return nameWith(turn, services, pathOf(path));
 }
@@ -44,7 +44,7 @@ export function nameOfPart(
   number: number,
   { key, digest }: { readonly key: EntityName; readonly digest: string },
 ): SettlingName {
-  if (hasEarlierIds(turn, services)) return nameOfRead(turn, services, number);
+  if (hasEarlierIds(turn)) return nameOfRead(turn, services, number);
   const repeat = turn.countOccurrence(`${digest} ${key}`);
   return nameWith(turn, services, `${parentOf(turn)}_${digest}_${repeat}`);
 }
@@ -77,7 +77,7 @@ function below(path: string, step: string): string {
 function nameWith(turn: Turn, services: TurnServices, path: string): SettlingName {
   const { metadata, trigger, settled } = turn.request;
   const isRecorded = turn.part === undefined && !turn.operation.isQuery;
-  const { caller, number } = isRecorded ? workOf(turn, services) : ownNameOf(turn);
+  const { caller, number } = isRecorded ? workOf(turn) : ownNameOf(turn);
   // The sender of an operator's retry has settled the send that has failed.
   if (trigger === undefined)
     return { caller, number, path, endsAt: metadata.endsAt, settled: Math.min(settled, number) };

@@ -39,7 +39,7 @@ export function drawId(
   isTaken: (id: string) => boolean,
 ): string {
   if (!hasName(turn)) return services.platform.ids.unique();
-  const { caller, number } = workOf(turn, services);
+  const { caller, number } = workOf(turn);
   const salt = number === 0 ? journalOf(turn, services)?.salt(services.platform.random) : 0;
   if (salt === undefined) return services.platform.ids.unique();
   turn.journal?.madeId();

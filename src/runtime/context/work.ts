@@ -16,7 +16,7 @@ import { warnOnce } from "../diagnostics/warn-once.ts";
 import { callerAfter, triggerCaller } from "../outbox/outbox-caller.ts";
 import { untoldAskMs } from "../turns/retention.ts";
 import type { Trigger } from "../turns/turn-request.ts";
-import { clusterMs, isUpgraded, type TurnServices } from "../turns/turn-services.ts";
+import { clusterMs, type TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
 import { idOf } from "./call-id.ts";
 import type { Work, WorkName } from "./work-name.ts";
@@ -29,21 +29,17 @@ const markRenewalMs = 24 * 60 * 60 * 1_000;
 const fillMax = { accident: 1 / 2, refusal: 1 / 4 };
 const unsettled = { received: 0, settled: 0 };
 
-type Upgrading = Pick<TurnServices, "upgrade">;
-
 /** Returns the name of a turn's work. */
-export function workOf(turn: Turn, services: Upgrading, entity?: Entity): Work {
+export function workOf(turn: Turn, entity?: Entity): Work {
   if (turn.work !== undefined) return turn.work;
   const own = ownNameOf(turn);
   const { trigger, metadata } = turn.request;
   const isRoot = trigger !== undefined || (metadata.outbox && metadata.path === "");
-  return (turn.work = isRoot
-    ? workUnder(own, services, entity ?? turn.draft!.entity)
-    : plainWork(own));
+  return (turn.work = isRoot ? workUnder(own, entity ?? turn.draft!.entity) : plainWork(own));
 }
 
 /** Returns the name of the work of a key's send or trigger. */
-export function workUnder(own: WorkName, { upgrade }: Upgrading, entity: Entity): Work {
+export function workUnder(own: WorkName, entity: Entity): Work {
   if (entity.retryBytes === 0) return plainWork(own);
   const alias = aliasOf(own, entity);
   if (alias !== undefined) return { ...alias, isKept: true, mark: undefined };
@@ -52,8 +48,6 @@ export function workUnder(own: WorkName, { upgrade }: Upgrading, entity: Entity)
   if (number === undefined) return plainWork(own);
   const known = entity.dedupe.lookup(caller, { number, path: markPath }, unsettled);
   const mark = { caller, number, until: known.type === "hit" ? known.until : 0 };
-  // Version 0.7.0 knows no marks, so those from before it last ran are void.
-  if (mark.until - untoldAskMs < (upgrade?.endedAt ?? -Infinity)) return plainWork(own);
   return { caller: callerAfter(own.caller, number), number: own.number, isKept: false, mark };
 }
 
@@ -96,7 +90,6 @@ interface FailedWork {
 /** Returns the records that let a retry find failed work, and marks it as kept, unless memory is short. */
 export function keepWork(services: TurnServices, failed: FailedWork): EndedCall[] {
   const { own, work, send } = failed;
-  if (!isUpgraded(services)) return [];
   const now = clusterMs(services);
   if (work.isKept) return [aliasRecord(send, work, now)];
   if ((services.store.retryFill ?? 0) > fillMax[failed.isAccident ? "accident" : "refusal"]) {

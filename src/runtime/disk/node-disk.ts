@@ -18,7 +18,6 @@ import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull, storageFailure } from "../../storage/failure.ts";
 import { discardLog, setLogAside } from "../../storage/log-folders.ts";
 import { ofNode } from "../../storage/records.ts";
-import { stagesOf, stepDemandedAt } from "../cluster/format-stage.ts";
 import { ColdReader } from "./cold-reader.ts";
 import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
@@ -422,8 +421,6 @@ export class NodeDisk {
   }
 
   #writeOwner(): number {
-    const step = stepDemandedAt(stagesOf(this.#owner ?? {}));
-    if (step !== undefined) this.#log.raiseVersion(step.logVersion);
     const bytes = encodeValue(this.#owner as unknown as Value);
     this.#ownerMark = this.#log.append(ofNode, bytes, "image");
     return this.#ownerMark;

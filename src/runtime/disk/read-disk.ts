@@ -7,12 +7,13 @@
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { BootId, NodeId, PartitionId } from "../../model/ids.ts";
+import { currentIdentity } from "../../old-formats/folder.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";
 import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
-import type { FormatStages, Generation } from "../../wire/messages.ts";
+import type { Generation } from "../../wire/messages.ts";
 import type { Stamp } from "../keeper.ts";
 import { FirstBatch } from "./first-batch.ts";
 import { RestoredCopies, type RestoreOptions } from "./restored-copies.ts";
@@ -21,7 +22,7 @@ import { RestoredCopies, type RestoreOptions } from "./restored-copies.ts";
 const progressMs = 2_000;
 
 /** The record of which node owns a data folder, and of the cluster that it belongs to. */
-export interface DiskIdentity extends Partial<FormatStages> {
+export interface DiskIdentity {
   readonly node: NodeId;
   readonly cluster: string;
   readonly partitionCount: number;
@@ -33,24 +34,12 @@ export interface DiskIdentity extends Partial<FormatStages> {
   readonly stamps?: readonly Stamp[];
   /** Set while the log holds only a part of the state with which a new cluster begins. */
   readonly isLoading?: boolean;
-  /** Whether the last process ran without cold keys. Versions before 0.7.0 neither write nor read this. */
+  /** Whether the last process ran without cold keys. */
   readonly hasAllInMemory?: boolean;
-  /** The highest epoch that was announced for lost partitions. Versions before 0.7.0 ignore this too. */
+  /** The highest epoch that was announced for lost partitions. */
   readonly epoch?: number;
-  /** The wall-clock time at which the log was last cleaned of deleted data. They ignore this too. */
+  /** The wall-clock time at which the log was last cleaned of deleted data. */
   readonly cleanedAt?: number;
-  /** Version 0.7.0 and earlier ones do not read this, but may keep it. */
-  readonly upgrade?: StoredUpgrade;
-}
-
-/** What a node knew about the upgrade from 0.7.0 (`../cluster/upgrade-time.ts`). */
-export interface StoredUpgrade {
-  /** The process that wrote this. If another has used the folder since, that was an earlier version. */
-  readonly boot: BootId;
-  /** The cluster time at which the upgrade last ended, or 0. */
-  readonly at: number;
-  /** Present while the upgrade is under way: the members that this node itself has met as old. */
-  readonly old?: readonly NodeId[];
 }
 
 export interface ReadOptions extends RestoreOptions {
@@ -110,7 +99,8 @@ async function survey(log: DiskLog, first: FirstBatch, options: ReadOptions): Pr
   let owner: DiskIdentity | undefined;
   const outcome = await log.read(
     (partition, bytes, kind, address) => {
-      if (partition === ofNode) owner = decodeValue(bytes) as unknown as DiskIdentity;
+      if (partition === ofNode)
+        owner = currentIdentity(decodeValue(bytes) as unknown as DiskIdentity);
       else first.add(partition, bytes, kind, address);
       if (kind === "plain") return;
       if (kind !== "image-end") begun.set(partition, address);

@@ -18,16 +18,9 @@ import { closeCodes } from "../../wire/close-codes.ts";
 import { isSecretProblem, secretMissingText } from "../../wire/link-secret-texts.ts";
 import { nodeFrameLimits } from "../../wire/codecs/node-codecs.ts";
 import type { HelloMessage, Message, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
-import {
-  refusal,
-  refusalOf,
-  refuseMismatch,
-  welcomeFor,
-  type Greeting,
-  type LocalIdentity,
-} from "./handshake.ts";
+import { refusal, refusalOf, refuseMismatch, welcomeFor, type LocalIdentity } from "./handshake.ts";
 import type { DuplicateNode } from "./link-events.ts";
-import type { Mismatch } from "./mismatched-peers.ts";
+import { isMismatch, type Mismatch } from "./mismatched-peers.ts";
 import { PathTest } from "./path-test.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
@@ -38,7 +31,7 @@ export interface AcceptorOptions {
   /** Whether nodes have to prove that they know the cluster's secret. */
   readonly hasSecret: boolean;
   local(): LocalIdentity;
-  /** Called when a node is refused because its settings differ. */
+  /** Called when a node is refused because its settings or its protocol differ. */
   mismatch(refused: Mismatch): void;
   /**
    * Returns a refusal if the peer belongs to another generation of the cluster, such as the
@@ -49,11 +42,8 @@ export interface AcceptorOptions {
   refuseOrigin(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined;
   /** Decides whether a connecting node may use the node id in its hello. */
   judgeHello(peer: NodeIdentity): HelloJudgement;
-  /**
-   * Makes the final check of a node's hello. Returns a refusal if its cluster format is
-   * incompatible.
-   */
-  admit(greeting: Greeting): RefusedMessage | undefined;
+  /** Makes the final check of a node's hello or welcome. */
+  admit(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined;
   /**
    * Takes over a client's channel after its hello. Returns the handlers for its messages, or
    * `undefined` if it was refused.
@@ -262,8 +252,7 @@ export class Acceptor {
         switch (judgement.type) {
           case "accept": {
             const welcome = welcomeFor(options.local(), hello);
-            const { protocol } = welcome;
-            const refused = options.admit({ node: peer, protocol, features: hello.features });
+            const refused = options.admit(peer, hello.features);
             if (refused !== undefined) {
               this.#refuse(channel, refused);
               return;
@@ -294,7 +283,7 @@ export class Acceptor {
     if (peer === undefined) return;
     const about = { node: peer.id, address: peer.address, message: refused.message };
     if (refused.code === "duplicate_node") this.#options.duplicateNode(about);
-    else if (refused.code === "settings_mismatch") this.#options.mismatch(about);
+    else if (isMismatch(refused)) this.#options.mismatch(about);
   }
 }
 

@@ -5,9 +5,10 @@
 import type { HelloJudgement } from "../../membership/duplicate-id-guard.ts";
 import type { BootId } from "../../model/ids.ts";
 import { isLinkLocal } from "../../model/link-local.ts";
+import { protocol } from "../../model/version.ts";
 import { parseAddress } from "../../transport/address.ts";
 import { isLoopbackAddress, isLoopbackHost } from "../../transport/loopback.ts";
-import { agree, negotiate, nodeProtocolMin, protocolMax } from "../../wire/agreement.ts";
+import { agree } from "../../wire/agreement.ts";
 import type {
   ChannelName,
   HelloMessage,
@@ -24,19 +25,10 @@ export interface LocalIdentity {
   readonly features: readonly string[];
 }
 
-/** The information that a peer sent in its handshake message (hello or welcome). */
-export interface Greeting {
-  readonly node: NodeIdentity;
-  /** The protocol version that the link would use. */
-  readonly protocol: number;
-  readonly features: readonly string[];
-}
-
 export function helloFor(local: LocalIdentity, channel: ChannelName): HelloMessage {
   return {
     type: "hello",
-    protocolMin: nodeProtocolMin,
-    protocolMax,
+    protocol,
     features: local.features,
     channel,
     cluster: local.cluster,
@@ -47,7 +39,6 @@ export function helloFor(local: LocalIdentity, channel: ChannelName): HelloMessa
 export function welcomeFor(local: LocalIdentity, hello: HelloMessage): WelcomeMessage {
   return {
     type: "welcome",
-    protocol: negotiate(hello) ?? protocolMax,
     features: hello.node === undefined ? [] : local.features,
     cluster: local.cluster,
     node: local.node,
@@ -69,11 +60,7 @@ export function refuseMismatch(
   hello: HelloMessage,
   remoteAddress: string,
 ): RefusedMessage | undefined {
-  const refused = agree(local, hello) ?? refuseAddress(hello.node, remoteAddress);
-  // A mismatch ends any node of protocol 8, and a later one while it starts. One new node at a
-  // member's address must not stop the nodes that are too old to link with it.
-  const wouldEnd = hello.node !== undefined && hello.protocolMax < nodeProtocolMin;
-  return refused !== undefined && wouldEnd ? refusal("not_ready", refused.message) : refused;
+  return agree(local, hello) ?? refuseAddress(hello.node, remoteAddress);
 }
 
 /**

@@ -28,7 +28,7 @@ import { Dialler, type DialOutcome } from "./dialler.ts";
 import { Acceptor, type AcceptorOptions } from "./acceptor.ts";
 import type { LinkEvents } from "./link-events.ts";
 import { LostLinks } from "./lost-links.ts";
-import { MismatchedPeers } from "./mismatched-peers.ts";
+import { isMismatch, MismatchedPeers } from "./mismatched-peers.ts";
 import { PeerLink, type LinkChannel } from "./peer-link.ts";
 import type { WantedPeer } from "./wanted-peer.ts";
 
@@ -379,7 +379,7 @@ export class Links {
       // The previous process is gone, because a node of another cluster has its address.
       if (code === "cluster_mismatch") this.#tellAbout(address, "replaced");
     }
-    if (code === "settings_mismatch") this.mismatchedPeers.note({ address, message });
+    if (isMismatch(outcome.refused)) this.mismatchedPeers.note({ address, message });
     if (code === "boot_too_low" && rememberedBoot !== undefined) events.bootTooLow(rememberedBoot);
     else events.refused(address, code, message);
   }
@@ -393,8 +393,7 @@ export class Links {
     this.#tellAbout(address, "replaced", peer);
     // Another process may have that id, or is being tested: the next dial may find it gone.
     const isFree = this.#options.judgeHello(peer).type === "accept";
-    const greeting = { node: peer, protocol: channel.protocol, features };
-    if (!isFree || this.#options.admit(greeting) !== undefined) {
+    if (!isFree || this.#options.admit(peer, features) !== undefined) {
       const why = isFree ? "the link is not admitted" : "another process has this node id";
       channel.close(closeCodes.normal, why);
       if (this.#isSought(address)) this.#dialler.dialLater(address);

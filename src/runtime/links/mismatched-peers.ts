@@ -1,5 +1,6 @@
-/** Remembers the nodes that cannot link with this one because their settings differ, for `doctor`. */
+/** Remembers the nodes that cannot link with this one because their settings or protocols differ, for `doctor`. */
 import type { Clock } from "../../platform/platform.ts";
+import type { RefusedMessage } from "../../wire/messages.ts";
 
 const keptMs = 60 * 60 * 1_000;
 const keptMax = 32;
@@ -10,6 +11,10 @@ export interface Mismatch {
   readonly node?: string;
   /** What the refused node was told. */
   readonly message: string;
+}
+
+export function isMismatch({ code }: RefusedMessage): boolean {
+  return code === "settings_mismatch" || code === "protocol_mismatch";
 }
 
 export class MismatchedPeers {

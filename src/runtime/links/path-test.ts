@@ -13,8 +13,6 @@ import type { MessageChannel } from "../../transport/message-channel.ts";
 import type { Message } from "../../wire/messages.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
-/** The first protocol version with this test. */
-const testedSince = 15;
 /** More than a jumbo frame holds, and less than TCP sends without waiting for an acknowledgment. */
 const padding = new Uint8Array(10 * 1024);
 const lookMs = 1_000;
@@ -43,8 +41,7 @@ export class PathTest {
     kind: LinkChannel,
     options: PathTestOptions,
   ): PathTest | undefined {
-    if (kind === "control" && channel.protocol >= testedSince)
-      return new PathTest(channel, options);
+    if (kind === "control") return new PathTest(channel, options);
     options.passed();
     return undefined;
   }

@@ -9,9 +9,8 @@ export interface NextCode {
   readonly isUrgent: boolean;
   /**
    * Counts the sweeps, from 0 for none. Each indexes the keys that have been written since the one before.
-   * Release 0.7.0 asks for no sweeps and leaves this out, so every commit is indexed then.
    */
-  readonly sweep: number | undefined;
+  readonly sweep: number;
 }
 
 /** An index is ready if the changes that it lacks take at most this long to index. */
@@ -23,10 +22,9 @@ export const almostReady = 0.99;
 export interface Preparation {
   /** From 0 to 1, which means built. */
   readonly share: number;
-  /** Nodes of 0.7.0 leave out this and `backlogMs`. */
-  readonly isSweeping?: boolean;
+  readonly isSweeping: boolean;
   /** About how long the next sweep would take, or else the first search after the switch. */
-  readonly backlogMs?: number;
+  readonly backlogMs: number;
   /** Rises for as long as the work advances. */
   readonly stepCount: number;
   /** The functions whose indexes can be built only after the switch, for lack of memory. */

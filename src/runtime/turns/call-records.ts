@@ -9,7 +9,6 @@ import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcom
 import {
   askPrefix,
   identityOf,
-  noPosition,
   numberOf,
   numberText,
   parseAskPath,
@@ -71,21 +70,33 @@ function plainPath(turn: Turn, entity: Entity): string | undefined {
 }
 
 function recordedPath(turn: Turn, entity: Entity, ask: AskPath): string | undefined {
-  const { metadata } = turn.request;
   const own =
     pathsBelow(turn, entity, identityOf(ask))[0] ??
     (ask.runAt === 0 ? undefined : fencePath(turn, entity, fenceMark + identityOf(ask), ask.runAt));
   if (own !== undefined || ask.rank === 0) return own;
-  // Version 0.6.0 has stored the record of an ask under its position alone.
-  const byPosition = withPath(metadata, ask.position);
-  if (ask.position !== noPosition && findRecord(turn, entity, byPosition).type === "hit")
-    return ask.position;
+  const byPosition = positionPath(turn, entity, ask);
+  if (byPosition !== undefined) return byPosition;
   const prefix = siblingPrefix(ask);
   if (countBelow(turn, entity, prefix) < ask.rank) return undefined;
   return pathsBelow(turn, entity, prefix).find((path) => {
     const other = parseAskPath(path);
     return other.ordinal === ask.ordinal && other.digest !== ask.digest;
   });
+}
+
+/** Finds an ask among the records that version 0.6.0 has stored under positions alone, such as `2.1`. */
+function positionPath(turn: Turn, entity: Entity, ask: AskPath): string | undefined {
+  if (countBelow(turn, entity, "") === countBelow(turn, entity, askPrefix)) return undefined;
+  const { metadata } = turn.request;
+  const isSame = (path: string): boolean => {
+    const known = findRecord(turn, entity, withPath(metadata, path));
+    return known.type === "hit" && numberText(known.digest) === ask.digest;
+  };
+  return [..."123456789"]
+    .flatMap((digit) => pathsBelow(turn, entity, digit))
+    .filter((path) => /^[\d.]+$/.test(path) && path.split(".").length === metadata.chain.length)
+    .filter(isSame)
+    .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))[ask.repeat];
 }
 
 /** Whether the handler that has made a turn's call stores the answer itself, if that changes nothing. */

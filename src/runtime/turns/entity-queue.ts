@@ -130,14 +130,6 @@ export class EntityQueue {
     if (!this.hasNested) this.hasGivenWay = false;
   }
 
-  /** Removes and returns the waiting nested calls whose chains are younger than `age` (wait–die). */
-  takeYounger(age: Age): readonly Turn[] {
-    if (!this.hasNested) return nobody;
-    const younger = this.#byAge.slice(this.#countUpTo(age));
-    for (const turn of younger) this.drop(turn);
-    return younger;
-  }
-
   /** Counts the waiting nested calls that are not younger than `age`. */
   #countUpTo(age: Age): number {
     return bisect(this.#byAge, (turn) => isYounger(turn, age));
@@ -190,7 +182,6 @@ export class Line {
   }
 }
 
-const nobody: readonly Turn[] = [];
 /**
  * Removed turns leave gaps in their queue. Up to this many gaps never cause the queue to be
  * compacted.

@@ -5,9 +5,6 @@
  * and a holder gives way to an older transaction or nested call. Plain handlers cannot be undone, so
  * they give way to nobody. In any deadlock, the youngest chain therefore holds a key by a plain handler,
  * and `deadlock-detector.ts` ends those.
- *
- * The probes of 0.7.0 stop at locks. While such a node is a member, a nested call therefore follows wait–die
- * where it meets a transaction, and so does a transaction that a plain handler has called.
  */
 import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -26,23 +23,13 @@ interface Queues {
   now(): number;
   /** Whether to check the invariants that cost a pass over a key's locks. */
   readonly checksAll: boolean;
-  /** Whether every node passes probes through locks. */
-  areLocksProbed(): boolean;
-  /** Fails a nested call that must not wait. */
-  refuse(turn: Turn): void;
   /** Looks out for a deadlock at a key that a lock has begun to wait for. */
   watch(queue: EntityQueue): void;
   /** Reviews a queue that has lost a lock, and runs its next turn if it is free. */
   release(queue: EntityQueue, functionName: string): void;
 }
 
-interface Dying {
-  readonly refused: readonly Turn[];
-  readonly dying: readonly Lock[];
-}
-
 const noLocks = { held: [], wanted: [] };
-const nobody: Dying = { refused: [], dying: [] };
 
 export class KeyLocks {
   readonly #queues: Queues;
@@ -108,7 +95,6 @@ export class KeyLocks {
 
   #endConflicts(queue: EntityQueue, held: readonly Lock[], wanted: readonly Lock[]): void {
     const holders: Contender[] = held.flatMap(({ owner }) => owner ?? []);
-    const { refused, dying } = this.#takeDying(queue, holders, wanted);
     const { running } = queue;
     // Whoever took the key from an `onExpire` would have to run that first.
     if (running?.part?.isRoot === true && !isExpiry(running)) holders.push(running.part);
@@ -118,22 +104,7 @@ export class KeyLocks {
     );
     // The contest of a claim needs a moment after its turn, so its victim must back off.
     const isContest = wounded.length > 0 && queue.oldestNested?.operation.isInternal === true;
-    for (const turn of refused) this.#queues.refuse(turn);
-    for (const { owner } of dying) owner!.giveWay("die");
     for (const holder of wounded) holder.giveWay(isContest ? "die" : "wound");
-  }
-
-  /** Returns the nested calls and locks that wait–die ends, and takes the calls out of the queue. */
-  #takeDying(queue: EntityQueue, holders: readonly Contender[], wanted: readonly Lock[]): Dying {
-    const nested = wanted.filter(({ owner }) => owner!.rank.isNested);
-    if ((nested.length === 0 && !queue.hasNested) || this.#queues.areLocksProbed()) return nobody;
-    const { running } = queue;
-    const refused = holders.flatMap(({ rank }) => queue.takeYounger(rank));
-    if (running?.part?.isRoot === true && running.isAsking)
-      refused.push(...queue.takeYounger(running));
-    const ages = running ? [this.#queues.ageOf(running)] : holders.map(({ rank }) => rank);
-    const dying = nested.filter(({ owner }) => ages.some((age) => isYounger(owner!.rank, age)));
-    return { refused, dying };
   }
 
   /** Refuses the locks that come too late, and returns the next one that can be granted, if any. */

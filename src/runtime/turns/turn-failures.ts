@@ -205,8 +205,7 @@ export function withoutStack(build: () => LatticeError): LatticeError {
 const whyNotWait = {
   older: "it would have to wait behind an older chain of calls",
   circle: "it is the youngest of several calls that wait for each other",
-  unknown:
-    "it may be part of a deadlock, and a node that could tell does not answer or is not upgraded yet",
+  unknown: "it may be part of a deadlock, and a node that could tell does not answer",
 };
 
 export function mustNotWait(turn: Turn, why: keyof typeof whyNotWait = "older"): LatticeError {

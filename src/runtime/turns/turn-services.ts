@@ -20,17 +20,6 @@ export interface TurnServices {
   readonly moves?: Moves;
   /** It is absent where there is no outbox. */
   readonly background?: Background;
-  /** It is absent where there is no cluster, and so no earlier version. */
-  readonly upgrade?: Upgrade;
-}
-
-/** What turns need to know about the cluster's upgrade from version 0.7.0 or earlier. */
-export interface Upgrade {
-  /**
-   * The cluster time at which such a version last ran in this cluster. It is `Infinity` while one of its
-   * nodes may be a member, and `-Infinity` if the cluster and its data have never known one.
-   */
-  readonly endedAt: number;
 }
 
 /** What the asks of sends and triggers need from the node (`outbox/background-asks.ts`). */
@@ -81,9 +70,4 @@ export const turnSettingsDefault: TurnSettings = {
 /** The cluster's time in milliseconds. */
 export function clusterMs({ store, platform }: Pick<TurnServices, "store" | "platform">): number {
   return hybridTimeToMs(store.timeAt(platform.clock.now()));
-}
-
-/** Whether no node of version 0.7.0 is a member of the cluster. */
-export function isUpgraded({ upgrade }: Pick<TurnServices, "upgrade">): boolean {
-  return upgrade?.endedAt !== Infinity;
 }

@@ -56,7 +56,7 @@ import {
 import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import type { TurnEnds } from "./turn-answers.ts";
 import { TurnRunner } from "./turn-runner.ts";
-import { isUpgraded, type TurnServices } from "./turn-services.ts";
+import type { TurnServices } from "./turn-services.ts";
 import { KeyLocks } from "./key-locks.ts";
 import { isWaitingRoot, KeyLoadShedder } from "./key-load-shedder.ts";
 import { KeyWaits } from "./key-waits.ts";
@@ -129,8 +129,6 @@ export class Turns implements TurnWatcher, TurnEnds {
       now: () => this.#now(),
       watch: (queue) => this.deadlockDetector.watch(queue),
       checksAll: services.settings.checksAll,
-      areLocksProbed: () => isUpgraded(services),
-      refuse: (turn) => this.abort(turn, this.#letGo(turn)),
       release: (queue, functionName) => {
         this.#release(queue, functionName);
         this.#takeUpIfFree();
@@ -142,12 +140,12 @@ export class Turns implements TurnWatcher, TurnEnds {
       refuse: (turn, why) => this.abort(turn, this.#letGo(turn, why)),
     });
     this.#keyWaits = new KeyWaits({
+      refuse: (turn) => this.abort(turn, this.#letGo(turn)),
       locks: this.locks,
       deadlockDetector: this.deadlockDetector,
       timeAt: (now) => services.store.timeAt(now),
       soon: (turn, work) => this.#soon(turn, work),
       begin: (turn) => this.#beginLocked(turn),
-      refuse: (turn) => this.abort(turn, this.#letGo(turn)),
     });
     this.#transactionQueues = new TransactionQueues({
       now: () => this.#now(),

@@ -1,7 +1,7 @@
 /**
  * Encodes the description of document edits that accompanies a Yjs update made without a majority.
  * A primary needs it only to redo the edits on a replaced document. It is appended to an empty Yjs
- * update, so that older versions skip it instead of failing. `TextEdit` explains the fields:
+ * update, which Yjs itself reads as no change. `TextEdit` explains the fields:
  *
  *     items (0) · deletes (0) · document · count · for each: field · index · removed · inserted ·
  *       before · after · and patches, if there are any

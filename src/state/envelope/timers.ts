@@ -23,7 +23,7 @@ export interface TimerSetting {
   readonly operation: string;
   /** When the timer is due, in milliseconds since the epoch. */
   readonly at: number;
-  /** How the timer repeats, or `undefined` if it fires once. A calendar needs cluster format 13. */
+  /** How the timer repeats, or `undefined` if it fires once. */
   readonly every: Repetition | undefined;
   /** The handler's encoded input. Empty if there is none. */
   readonly input: Uint8Array;

@@ -19,7 +19,6 @@ import {
   oneOf,
   optional,
   prose,
-  since,
   struct,
   text,
   varint,
@@ -56,7 +55,7 @@ const key = text(keyBytesMax);
 const ageId = text(ageIdBytesMax);
 const path = text(pathBytesMax);
 const chain: Field<readonly string[]> = list(text(entityBytesMax), clientLimits.callDepthMax);
-const readTag = since(11, text(readTagBytesMax), "");
+const readTag = text(readTagBytesMax);
 
 /**
  * The codec of a log position and its term. The id of the process that leads the term is sent as an
@@ -116,11 +115,9 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
     else names.write(bytes, metadata.caller);
     bytes.varint(metadata.number);
     bytes.varint(call.received);
-    if (to.agreed.protocol >= 8) {
-      bytes.varint(call.settled);
-      bytes.varint(metadata.endsAt);
-      path.write(to, metadata.path);
-    }
+    bytes.varint(call.settled);
+    bytes.varint(metadata.endsAt);
+    path.write(to, metadata.path);
   }
   if (acks !== 0) bytes.u8(acks);
   if ((present & parts.age) !== 0) {
@@ -211,15 +208,14 @@ type Protection = CallName & Pick<CallMessage, "received" | "settled">;
  * Reads the fields that protect a call against running twice, or returns defaults if it has none.
  * The result is built by a single object literal, so that V8 can optimize the allocation away.
  */
-function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean): Protection {
-  const hasEnd = isProtected && agreed.protocol >= 8;
+function readProtection({ bytes, names }: Incoming, isProtected: boolean): Protection {
   return {
     caller: isProtected ? names.read(bytes) : "",
     number: isProtected ? bytes.varint() : 0,
     received: isProtected ? bytes.varint() : 0,
-    settled: hasEnd ? bytes.varint() : 0,
-    endsAt: hasEnd ? bytes.varint() : 0,
-    path: hasEnd ? bytes.string(pathBytesMax) : "",
+    settled: isProtected ? bytes.varint() : 0,
+    endsAt: isProtected ? bytes.varint() : 0,
+    path: isProtected ? bytes.string(pathBytesMax) : "",
   };
 }
 
@@ -309,15 +305,13 @@ const failureCode: Field<FailureCode> = oneOf<FailureCode>([
   "late",
 ]);
 
-const failureReason = since(12, optional(prose), undefined);
+const failureReason = optional(prose);
 
 export function writeFailure(to: Outgoing, failure: FailureMessage): void {
   to.bytes.varint(failure.id);
-  // To an older end, send a failure that makes it retry.
-  const isKnown = failure.code !== "late" || to.agreed.protocol >= 8;
-  failureCode.write(to, isKnown ? failure.code : "unavailable");
+  failureCode.write(to, failure.code);
   const { progress = 0 } = failure;
-  to.bytes.u8((failure.indeterminate ? 1 : 0) | (to.agreed.protocol > 14 ? progress : 0));
+  to.bytes.u8((failure.indeterminate ? 1 : 0) | progress);
   milliseconds.write(to, failure.retryAfterMs);
   to.names.write(to.bytes, failure.node);
   to.names.write(to.bytes, failure.primary);

@@ -10,29 +10,14 @@ import { SenderNames } from "./link-names.ts";
 import type { TableMessage } from "../messages.ts";
 import { tableFields } from "./table-fields.ts";
 
-export interface EncodedTable {
-  /**
-   * Returns the routing table message's payload, encoded for the given protocol version.
-   * @throws LatticeError `invalid_argument` for a name that every receiver would refuse
-   */
-  payload(protocol: number): Uint8Array;
-}
+/** The payload of a `table` message. */
+export type EncodedTable = Uint8Array;
 
 const codec = compile<TableMessage>(tableFields, "table");
 
-/** Wraps a routing table so that it is encoded on demand, at most once per protocol version. */
+/** @throws LatticeError `invalid_argument` for a name that every receiver would refuse */
 export function encodeTable(message: TableMessage): EncodedTable {
-  const payloads = new Map<number, Uint8Array>();
-  return {
-    payload(protocol) {
-      const known = payloads.get(protocol);
-      if (known !== undefined) return known;
-      const bytes = new ByteWriter();
-      const names = new SenderNames(linkRules["to-client"]);
-      codec.write({ agreed: { protocol }, bytes, names }, message);
-      const payload = bytes.take();
-      payloads.set(protocol, payload);
-      return payload;
-    },
-  };
+  const bytes = new ByteWriter();
+  codec.write({ bytes, names: new SenderNames(linkRules["to-client"]) }, message);
+  return bytes.take();
 }

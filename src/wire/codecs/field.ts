@@ -11,22 +11,14 @@ import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { ReceiverNames, SenderNames } from "./link-names.ts";
 
-/** The result of a connection's handshake negotiation, shared by its encoder and decoder. */
-export interface Agreed {
-  /** The negotiated protocol version. */
-  protocol: number;
-}
-
 /** The state used to encode a connection's outgoing messages. */
 export interface Outgoing {
-  readonly agreed: Agreed;
   readonly bytes: ByteWriter;
   readonly names: SenderNames;
 }
 
 /** The state used to decode a connection's incoming messages. */
 export interface Incoming {
-  readonly agreed: Agreed;
   readonly bytes: ByteReader;
   readonly names: ReceiverNames;
   /**
@@ -202,34 +194,6 @@ export function optional<T>(of: Field<T>): Field<T | undefined> {
     },
     read(from) {
       return bool.read(from) ? of.read(from) : undefined;
-    },
-  };
-}
-
-/** A codec for the last field of a message, which takes no bytes if it is `undefined`. */
-export function trailing<T>(of: Field<T>): Field<T | undefined> {
-  return {
-    bytesMin: 0,
-    write(to, value) {
-      if (value !== undefined) of.write(to, value);
-    },
-    read: (from) => (from.bytes.remaining > 0 ? of.read(from) : undefined),
-  };
-}
-
-/**
- * A codec for a field added in protocol version `protocol`. With an older peer, it writes nothing
- * and reads as `before`. For an optional property, use `{ absent: since(8, optional(…), undefined)
- * }`.
- */
-export function since<T>(protocol: number, of: Field<T>, before: T): Field<T> {
-  return {
-    bytesMin: 0,
-    write(to, value) {
-      if (to.agreed.protocol >= protocol) of.write(to, value);
-    },
-    read(from) {
-      return from.agreed.protocol >= protocol ? of.read(from) : before;
     },
   };
 }

@@ -1,6 +1,6 @@
 /**
- * The wire format of the handshake messages, which is the same in all protocol versions (see
- * `link-codec.ts`). Only a `welcome` may end with more, because it knows its reader's version.
+ * The wire format of the handshake messages. That of `hello` and `refused` must never change, so that
+ * any two releases can tell each other why they cannot connect.
  */
 import {
   absent,
@@ -10,7 +10,6 @@ import {
   prose,
   struct,
   text,
-  trailing,
   varint,
   type Field,
   type FieldsOf,
@@ -51,9 +50,18 @@ const identity: Field<NodeIdentity> = struct<NodeIdentity>({
   }),
 });
 
+/** The layout has room for a range of protocols, of which only the upper end counts. */
+const protocol: Field<number> = {
+  bytesMin: 2,
+  write({ bytes }, value) {
+    bytes.varint(value);
+    bytes.varint(value);
+  },
+  read: ({ bytes }) => Math.max(bytes.varint(), bytes.varint()),
+};
+
 export const helloFields: FieldsOf<Omit<HelloMessage, "type">> = {
-  protocolMin: varint,
-  protocolMax: varint,
+  protocol,
   features,
   channel: oneOf(["control", "data", "bulk"]),
   cluster,
@@ -61,11 +69,10 @@ export const helloFields: FieldsOf<Omit<HelloMessage, "type">> = {
 };
 
 export const welcomeFields: FieldsOf<Omit<WelcomeMessage, "type">> = {
-  protocol: varint,
   features,
   cluster,
   node: identity,
-  principal: { absent: trailing(text(principalBytesMax)) },
+  principal: absent(text(principalBytesMax)),
 };
 
 export const refusedFields: FieldsOf<Omit<RefusedMessage, "type">> = {

@@ -14,11 +14,10 @@ import { noBytes } from "../../model/empty.ts";
 import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import { clientLimits } from "../../model/client-limits.ts";
-import { protocolMax } from "../agreement.ts";
 import { oversizedInput, readReply, writeCall } from "./call-codec.ts";
 import { closeCodes, type CloseAdvice } from "../close-codes.ts";
 import type { EncodedTable } from "./encoded-table.ts";
-import type { Agreed, Incoming, Outgoing } from "./field.ts";
+import type { Incoming, Outgoing } from "./field.ts";
 import { fragmentedBytesMax, type FragmentAssembly, type Fragmenting } from "./fragments.ts";
 import { ReceiverNames, SenderNames } from "./link-names.ts";
 import { linkRules, type LinkKind, type LinkRules } from "../link-rules.ts";
@@ -28,8 +27,7 @@ import type { HelloMessage, Message } from "../messages.ts";
 
 /**
  * The first byte of every frame. It is the version of the frame layout and of the handshake
- * messages (hello, welcome, refused). These must be readable before a protocol version is agreed
- * on, so it hardly ever changes.
+ * messages `hello` and `refused`. Every release must be able to read these, so it never changes.
  */
 const frameVersion = 1;
 
@@ -51,14 +49,6 @@ export interface FrameLimits {
 }
 
 /**
- * The protocol version to assume until `welcome` sets it. Before that only the handshake is sent,
- * which all versions share.
- */
-export function newestProtocol(): Agreed {
-  return { protocol: protocolMax };
-}
-
-/**
  * Collects messages into frames. It sends nothing itself: after a batch of `write`, call `take`
  * until it returns `undefined`.
  */
@@ -72,10 +62,9 @@ export class LinkEncoder {
   readonly #sealed: Uint8Array[] = [];
   #sealedBytes = 0;
 
-  /** @param agreed the negotiated protocol version, shared with this connection's decoder */
-  constructor({ codecs, fragmenting }: FrameLimits, agreed: Agreed = newestProtocol()) {
+  constructor({ codecs, fragmenting }: FrameLimits) {
     const names = new SenderNames(linkRules.greeting);
-    this.#to = { agreed, bytes: new ByteWriter(), names };
+    this.#to = { bytes: new ByteWriter(), names };
     this.#codecs = codecs;
     this.#fragmenting = fragmenting;
     this.#reply = codecs.byType.reply;
@@ -114,10 +103,7 @@ export class LinkEncoder {
     names.keep();
     if (bytes.length >= this.#rules.sealBytes) this.#seal();
     if (message.type === "hello") this.become(kindAfterHello(message));
-    else if (message.type === "welcome") {
-      this.#to.agreed.protocol = message.protocol;
-      if (this.#rules.kind === "greeting") this.become("data");
-    }
+    else if (message.type === "welcome" && this.#rules.kind === "greeting") this.become("data");
   }
 
   /**
@@ -125,13 +111,13 @@ export class LinkEncoder {
    * @throws LatticeError `too_large` as `write` does
    */
   writeTable(table: EncodedTable): void {
-    const { agreed, bytes } = this.#to;
+    const { bytes } = this.#to;
     const lengthBefore = bytes.length;
     try {
       if (lengthBefore === 0) bytes.u8(frameVersion);
       bytes.u8(messageCodes.table);
       const block = bytes.openBlock();
-      bytes.raw(table.payload(agreed.protocol));
+      bytes.raw(table);
       this.#close("table", block);
     } catch (error) {
       bytes.truncate(lengthBefore);
@@ -214,10 +200,8 @@ export class LinkDecoder {
   #isDecoding = false;
   #advice: CloseAdvice | undefined;
 
-  /** @param agreed the negotiated protocol version, shared with this connection's encoder */
-  constructor(frameLimits: FrameLimits, agreed: Agreed = newestProtocol()) {
+  constructor(frameLimits: FrameLimits) {
     this.#from = {
-      agreed,
       bytes: new ByteReader(),
       names: new ReceiverNames(linkRules.greeting),
       principal: undefined,
@@ -297,7 +281,7 @@ export class LinkDecoder {
     const { bytes } = this.#from;
     const code = bytes.u8();
     try {
-      if (this.#from.agreed.protocol < this.#rules.acceptedSince[code]!) {
+      if (this.#rules.accepted[code] === 0) {
         const problem = `${nameOf(code)} is not accepted on a ${this.#rules.kind} link`;
         this.#advice = malformed(problem);
         return undefined;
@@ -340,7 +324,6 @@ export class LinkDecoder {
       if (message.node === undefined) this.principal = "";
     } else if (message.type === "welcome") {
       this.become(this.#afterWelcome);
-      this.#from.agreed.protocol = message.protocol;
     }
   }
 }

@@ -1,6 +1,6 @@
 /** The codecs for nodes: all messages, including those between nodes. */
 import { limits } from "../../model/limits.ts";
-import { formatStages, type PrimariesMessage } from "../messages.ts";
+import type { PrimariesMessage } from "../messages.ts";
 import {
   readCall,
   readFailure,
@@ -9,18 +9,7 @@ import {
   writeFailure,
   writeReply,
 } from "./call-codec.ts";
-import {
-  bool,
-  list,
-  name,
-  oneOf,
-  optional,
-  since,
-  struct,
-  varint,
-  view,
-  type FieldsOf,
-} from "./field.ts";
+import { bool, list, name, oneOf, optional, struct, varint, view, type FieldsOf } from "./field.ts";
 import { fragmenting } from "./fragments.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
@@ -44,13 +33,6 @@ export const nodeCodecs = tableOf({
   memory: { level: oneOf(["ample", "tight", "full"]), percent: varint },
   membership: { message: membershipField },
   disk: { state: oneOf(["none", "works", "fails"]), lives: list(varint, livesMax) },
-  format: {
-    stage: oneOf(formatStages),
-    stage10: oneOf(formatStages),
-    stage11: oneOf(formatStages),
-    stage12: oneOf(formatStages),
-    stage13: since(15, oneOf(formatStages), "upgrading"),
-  },
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },
   padding: { bytes: view },

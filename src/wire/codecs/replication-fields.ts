@@ -193,7 +193,7 @@ const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
     commitIfAny.write(to, value.commit);
     ownersIfAny.write(to, value.owners);
     watermarkIfAny.write(to, value.watermark);
-    to.bytes.u8(value.defersAck && to.agreed.protocol >= 15 ? 2 : Number(value.sync));
+    to.bytes.u8(value.defersAck ? 2 : Number(value.sync));
   },
   read(from) {
     const read = {

@@ -6,9 +6,7 @@ import {
   milliseconds,
   name,
   oneOf,
-  optional,
   prose,
-  since,
   struct,
   text,
   varint,
@@ -59,7 +57,7 @@ const catalogueFields: FieldsOf<CatalogueEntry> = {
   acks: varint,
   deadlineMs: milliseconds,
   stateless: bool,
-  keyed: { absent: since(12, optional(list(operation, operationsMax)), undefined) },
+  keyed: absent(list(operation, operationsMax)),
 };
 
 export const tableFields: FieldsOf<Omit<TableMessage, "type">> = {
@@ -96,9 +94,9 @@ export const watchFields: FieldsOf<Omit<WatchMessage, "type">> = {
   query: bool,
   input: view,
   resume: version,
-  principal: { absent: since(8, optional(text(principalBytesMax)), undefined) },
-  maxUpdatesPerSecond: { absent: since(9, optional(varint), undefined) },
-  forward: { absent: since(15, optional(bool), undefined) },
+  principal: absent(text(principalBytesMax)),
+  maxUpdatesPerSecond: absent(varint),
+  forward: absent(bool),
 };
 
 export const unwatchFields: FieldsOf<Omit<UnwatchMessage, "type">> = { id: varint };
@@ -123,6 +121,6 @@ export const watchEndFields: FieldsOf<Omit<WatchEndMessage, "type">> = {
   code: oneOf(errorCodes),
   message: prose,
   primary: name,
-  data: { absent: since(11, optional(view), undefined) },
-  reason: { absent: since(12, optional(prose), undefined) },
+  data: absent(view),
+  reason: absent(prose),
 };

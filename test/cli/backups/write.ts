@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import path from "node:path";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
-import { newestFormat } from "../../../src/model/version.ts";
 import * as migrations from "../../node/data-folders/migrations/functions.ts";
 import { partitionCountOf } from "../../node/data-folders/partition-count.ts";
 import * as tables from "../../node/data-folders/tables/functions.ts";
@@ -24,7 +23,6 @@ const node = await launchInspectable(
   },
   { ways: new Map(), partitionCount: partitionCountOf(format) },
 );
-node.parts.format.require(newestFormat, "a sample");
 await tables.fill([node]);
 await unique.fill([node]);
 // This comes last, because it replaces all functions.

@@ -168,7 +168,6 @@ test("the command imports CSV, and says what is doubtful in it and in JSON lines
   );
   assert.match(piped.stderr, /1.250 is read as 1.25/);
   assert.match(await state("export"), /"bob".*"cents":1.25,"tags":\["a","b"\]/);
-  assert.match(await state("export", "--no-versions"), /"key":"ann","state"/);
   writeFileSync(file, '{"function":"account","key":"ann","state":{"euros":"7"}}\n'.repeat(2));
   assert.match(
     await state("import", "--replace", file, "--dry-run"),

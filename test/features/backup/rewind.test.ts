@@ -53,21 +53,6 @@ test("a rewind names the failed tasks that a deleted key has lost", async () => 
   assert.deepEqual(await rewind(club, "member/ann", then), { had: ["1 failed task"], has: [] });
 });
 
-test("a rewind through a primary of 0.7.0 names all that the key had", async (t) => {
-  const club = await openClub(["a", "b", "c"]);
-  await club.time.sleep(45_000);
-  const { routes, partitions, format, self } = club.node().parts;
-  const isFar = (key: string) => routes.primaryOf(partitions.partitionOf(`member/${key}`)) !== self;
-  const key = ["ann", "bob", "cy", "dan"].find(isFar)!;
-  await club.done(club.member(key).add());
-  await attach(club, key);
-  const then = await saved(club);
-  t.mock.method(format, "speaks", (_: string, protocol: number) => protocol < 15);
-  const notRestored = await rewind(club, `member/${key}`, then);
-  assert.deepEqual(notRestored, { had: attached });
-  assert.match(notRestoredText(notRestored), /could not be compared\. At that time it had a timer/);
-});
-
 test("a rewind names an expiry that the key has lost or gained", async () => {
   const club = await openClub();
   await club.done(club.hold("h").take());

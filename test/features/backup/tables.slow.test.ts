@@ -48,7 +48,7 @@ async function started(ids = ["a"]) {
   const { platform } = foundation;
   const parse = async (line: string) => {
     const entry = readEntry(Buffer.from(line), platform, (_, name) => name === "messages");
-    return unmarked(await time.settled(entry), node.parts.format);
+    return unmarked(await time.settled(entry));
   };
   const leader = () => cluster.running().find(({ parts }) => parts.partitions.isPrimary(0))!;
   const slices = (cut?: string) =>

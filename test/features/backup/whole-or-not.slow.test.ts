@@ -99,7 +99,7 @@ for (const kind of ["import", "restore", "rewind"] as const)
         const line = lines.split("\n").find((one) => one.includes(`"key":"${key}"`))!;
         const { platform } = leader().parts.foundation;
         const read = await time.settled(readEntry(Buffer.from(line), platform, () => false));
-        const { image } = unmarked(read, leader().parts.format) as ImageEntry;
+        const { image } = unmarked(read) as ImageEntry;
         const backedUp = rowsOf(tablesOf(Entity.decode(`book/${key}`, image).contents)[0]![1]);
         assert.equal(ageOf([...backedUp].map(([, text]) => (text as string).slice(0, 3))), age);
         const past = { functionName: "book", key, time: time.wallNow };

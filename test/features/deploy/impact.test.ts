@@ -356,17 +356,3 @@ test("a check names the columns that a schema drops, and a rollback the values t
   });
   await stage.end();
 });
-
-test("code with a schema is refused while a node would ignore it", async (t) => {
-  const stage = await start();
-  // The node that leads the deploy may be the old one, so another must object.
-  const { format } = stage.node("b").parts;
-  t.mock.method(
-    format,
-    "speaks",
-    (node: string, protocol: number) => node !== "c" || protocol < 15,
-  );
-  await assert.rejects(stage.deploy({ item: withRows(z.string()) }), /which c would ignore/);
-  await stage.deploy({ item: inCents });
-  await stage.end();
-});

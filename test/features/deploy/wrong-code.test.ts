@@ -35,14 +35,11 @@ test("a one-off timer that throws runs once and is kept for redelivery, unlike o
   const handle = node.get<typeof alarm>("alarm", "1");
   await cluster.settled(handle.set());
   await cluster.sleep(2_000);
-  const { sends: refused } = await cluster.settled(refusedOf(node, anybody, { sender: "" }));
-  assert.deepEqual(
-    refused.map(({ input, code }) => [input, code]),
-    [["7", "handler_error"]],
-  );
+  const { count, oldest } = await cluster.settled(refusedOf(node, anybody));
+  assert.deepEqual([count, oldest?.input, oldest?.code], [1, "7", "handler_error"]);
   assert.equal(runCount, 1);
   isBroken = false;
-  await cluster.settled(node.redeliver("alarm/1", refused[0]!.id));
+  await cluster.settled(node.redeliver("alarm/1", oldest!.id));
   await cluster.sleep(2_000);
   assert.equal(await cluster.settled(handle.sum()), 7);
 });

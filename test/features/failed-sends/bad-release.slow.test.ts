@@ -8,12 +8,13 @@ import { event, on } from "../../../src/definition/events.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { discardPendingTo } from "../../../src/gateway/admin/discard-pending.ts";
-import { resolveAll } from "../../../src/gateway/admin/resolve-all.ts";
+import { resolveFailed } from "../../../src/gateway/admin/resolve-failed.ts";
+import type { AdmittedRequest } from "../../../src/gateway/authorization.ts";
 import { doctorOf } from "../../../src/gateway/views/doctor.ts";
 import { overviewOf } from "../../../src/gateway/views/overview.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
 import { readRequest, writeRequest } from "../../../src/state/encoding/request-bytes.ts";
-import type { ResolveProgress } from "../../../src/views/views.ts";
+import type { SweepProgress } from "../../../src/views/task-views.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { slowTest } from "../../support/is-thorough.ts";
 
@@ -79,9 +80,14 @@ async function open(nodes: string[]) {
   });
   const node = cluster.node("a");
   const ann = node.get<typeof cart>("cart", "ann");
-  const lastStep = async (action: "redeliver" | "discard") => {
-    let last: ResolveProgress | undefined;
-    for await (const step of await resolveAll(node, anybody, { action, sender: "" })) last = step;
+  const lastStep = async (action: "retry" | "discard") => {
+    let last: SweepProgress | undefined;
+    const request = {
+      principal: anybody,
+      path: [""],
+      query: "all=true",
+    } as unknown as AdmittedRequest;
+    for await (const step of await resolveFailed(node, request, action)) last = step;
     return last!;
   };
   return {
@@ -96,7 +102,7 @@ async function open(nodes: string[]) {
       await cluster.settled(ann.order([count, note]));
       await cluster.sleep(10_000);
     },
-    all: async (action: "redeliver" | "discard", mode = "work") => {
+    all: async (action: "retry" | "discard", mode = "work") => {
       code.mode = mode;
       const { count, problems } = await cluster.settled(lastStep(action));
       await cluster.sleep(10_000);
@@ -112,8 +118,8 @@ slowTest(
     await order("throw", 600);
     await order("refuse", 10);
     await order("invalid", 590);
-    assert.deepEqual(await all("redeliver", "throw"), [1_200]);
-    assert.deepEqual(await all("redeliver"), [1_200]);
+    assert.deepEqual(await all("retry", "throw"), [1_200]);
+    assert.deepEqual(await all("retry"), [1_200]);
     assert.deepEqual(code.taken, upTo(1_200));
     assert.equal((await overview()).refusedSendCount, 0);
   },
@@ -125,7 +131,7 @@ for (const mode of ["throw", "misroute"]) {
     code.mode = mode;
     await cluster.settled(till.ring(1_500));
     await cluster.sleep(10_000);
-    assert.deepEqual(await all("redeliver"), [1_500]);
+    assert.deepEqual(await all("retry"), [1_500]);
     assert.deepEqual(code.taken, upTo(1_500));
   });
 }
@@ -134,7 +140,7 @@ test("refusals push out only refusals, which is not a problem", async () => {
   const { code, order, all, overview } = await open(["a", "b", "c"]);
   await order("throw", 5);
   await order("refuse", 130);
-  assert.deepEqual(await all("redeliver"), [133]);
+  assert.deepEqual(await all("retry"), [133]);
   assert.deepEqual(code.taken.slice(0, 6), [0, 1, 2, 3, 4, 7]);
   assert.deepEqual((await overview()).troubles, []);
 });
@@ -144,7 +150,7 @@ test("a full sender drops its oldest calls, and keeps the rest beyond its own ex
   for (let round = 0; round < 7; round += 1) await order("throw", 10, large);
   await cluster.settled(ann.lapse());
   await cluster.sleep(600_000);
-  await all("redeliver");
+  await all("retry");
   assert.deepEqual(code.taken, upTo(70).slice(7));
   const { what } = (await overview()).troubles[0]!;
   assert.match(what, /^7 refused sends dropped/);
@@ -158,9 +164,9 @@ test("a source waits rather than drop, says so, and goes on when there is room",
   const { cluster, code, source, all, overview } = await open(["a"]);
   await cluster.settled(source.start());
   await cluster.sleep(10_000);
-  await all("redeliver", "throw");
+  await all("retry", "throw");
   assert.match((await overview()).troubles[0]!.what, /stopped reading/);
-  await all("redeliver");
+  await all("retry");
   assert.deepEqual(
     code.taken.toSorted((a, b) => a - b),
     upTo(80),
@@ -172,15 +178,15 @@ test("redelivery gives up on a key whose outbox stays full, and the rest are kep
   const { order, all, overview } = await open(["a"]);
   await order("throw", 800);
   // A retry takes two places in the outbox, one of them for its announcement.
-  assert.deepEqual(await all("redeliver", "hang"), [384, "cart/ann: its outbox stays full."]);
+  assert.deepEqual(await all("retry", "hang"), [384, "cart/ann: its outbox stays full."]);
   assert.equal((await overview()).refusedSendCount, 416);
 });
 
 test("parked calls that are refused on redelivery are all kept", async () => {
   const { code, order, all } = await open(["a", "b", "c"]);
   await order("throw", 300);
-  assert.deepEqual(await all("redeliver", "refuse"), [300]);
-  assert.deepEqual(await all("redeliver"), [300]);
+  assert.deepEqual(await all("retry", "refuse"), [300]);
+  assert.deepEqual(await all("retry"), [300]);
   assert.deepEqual(code.taken, upTo(300));
 });
 
@@ -188,13 +194,13 @@ test("redelivered events take only a small part of their follower's window", asy
   const { cluster, till, all } = await open(["a"]);
   await cluster.settled(till.ring(1_000));
   await cluster.sleep(10_000);
-  assert.deepEqual(await all("redeliver", "hang"), [384, "till/1: its outbox stays full."]);
+  assert.deepEqual(await all("retry", "hang"), [384, "till/1: its outbox stays full."]);
 });
 
 test("large redelivered calls leave room for live sends", async () => {
   const { order, all } = await open(["a"]);
   await order("throw", 10, large);
-  await all("redeliver", "hang");
+  await all("retry", "hang");
   await assert.doesNotReject(order("hang", 10, large));
 });
 
@@ -209,7 +215,7 @@ test("discarding the sends to a stuck target frees the outbox, and keeps the fai
   await order("hang", 5);
   assert.equal(await discardTo("shop"), 5);
   await cluster.sleep(60_000);
-  await all("redeliver");
+  await all("retry");
   assert.deepEqual(code.taken, [0]);
 });
 

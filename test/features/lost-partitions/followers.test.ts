@@ -97,15 +97,3 @@ test("followers, begun empty: an attempt that fails at its end is repeated in fu
   assert.deepEqual(new Set(await site.counts("fan", fans)), new Set([1]));
   site.assertNoDefects();
 });
-
-test("followers, begun empty: forget says so if a node is too old to name its followers", async (t) => {
-  const site = await setUpRooms(false);
-  site.lose();
-  t.mock.method(
-    site.node("a").parts.format,
-    "speaks",
-    (_: string, protocol: number) => protocol < 15,
-  );
-  assert.match(await site.bringBack(), /older release.* may no longer hear what they follow/);
-  site.assertNoDefects();
-});

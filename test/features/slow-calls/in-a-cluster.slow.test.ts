@@ -76,7 +76,7 @@ test("a key is shown only to those who may list it or operate", async () => {
 test("a node that cannot report is named, and is not taken for slow", async () => {
   cluster.features = allFeatures.filter((feature) => feature !== slowCallsFeature);
   await cluster.form(["d"]);
-  assert.deepEqual(slowNotes(await view()), ["d: not reported (no answer, or an older version)."]);
+  assert.deepEqual(slowNotes(await view()), ["d: not reported (no answer)."]);
   assert.equal(await warnings(), "");
 });
 

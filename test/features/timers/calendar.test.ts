@@ -5,7 +5,6 @@ import { crdt, defineFunction, type CalendarOptions } from "../../../src/entry/m
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import type { StateTimer } from "../../../src/features/backup/state-entry.ts";
 import { timersFeature } from "../../../src/features/timers/feature.ts";
-import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { collect } from "../../support/collect.ts";
 import { openBank, type Bank } from "../bucket/bank.ts";
 
@@ -162,27 +161,4 @@ test("an export carries a calendar timer, and an import checks it", async () => 
   await time.sleep(3 * minuteMs);
   const timers = await time.settled(teamOf(bank, "blue").timers());
   assert.deepEqual(timers, ["01-02T00:02 32 5 * * * Asia/Kolkata"]);
-});
-
-test("calendar timers are neither set nor imported until the upgrade is finished", async () => {
-  const bank = await openBank({ buggify: { format: 12 } }, functions);
-  const { time } = bank;
-  await bank.start(["a", "b", "c"]);
-  const cron = "0 9 * * *";
-  const timers = [{ id: "t", handler: "report", at: Date.parse("2026-01-01T09:00Z"), cron }];
-  const entry = { function: "team", key: "blue", state: {}, timers };
-  const attempts: (() => Promise<unknown>)[] = [
-    () => teamOf(bank).plan({ cron }),
-    () => bank.node().writeState(entry, { isDryRun: true }),
-    () => bank.node().writeState(entry),
-  ];
-  const message = /a calendar timer needs cluster format 13.*`latticework upgrade finish`/;
-  for (const attempt of attempts)
-    await assert.rejects(time.settled(attempt()), { code: "failed_precondition", message });
-  await time.settled(teamOf(bank).plan({ every: dayMs }));
-
-  await time.settled(finishUpgrade(bank.node().parts));
-  for (const attempt of attempts) await time.settled(attempt());
-  for (const key of ["red", "blue"])
-    assert.deepEqual(await time.settled(teamOf(bank, key).timers()), [`01-01T09:00 ${cron} UTC`]);
 });

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../../src/model/limits.ts";
-import { speakVersion } from "../../node/support/speak-version.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { slowTest } from "../../support/is-thorough.ts";
 import { functions, monitors, pause, service, statusPages } from "./support/status-pages.ts";
@@ -272,17 +271,6 @@ test("results beyond a node's bound run again, and all are freed with their watc
   assert.deepEqual(await stage.runsOfBeat("x"), ["x"], "old results make room");
   await cluster.settled(client.close());
   await cluster.until("all is freed", () => kept.bytes === 0);
-});
-
-test("nothing is reused while a node of version 0.7.0 is a member", async () => {
-  const cluster = new VirtualCluster();
-  const transportFor = cluster.network.transportFor.bind(cluster.network);
-  cluster.network.transportFor = (host, input) =>
-    host === "c" ? speakVersion(14, transportFor(host, input)) : transportFor(host, input);
-  await using stage = await statusPages(cluster);
-  const screen = await stage.show(stage.client.get("page", "p").watch("many", few));
-  assert.deepEqual(await stage.runsOfBeat("m0"), few);
-  assert.deepEqual(screen.last(), [1, 0, 0, 0, 0, 0]);
 });
 
 slowTest("a key that many nested queries read counts once toward the limit of reads", async () => {

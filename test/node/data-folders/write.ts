@@ -12,7 +12,6 @@ import { freePorts } from "../../../scripts/cluster/free-ports.ts";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
-import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import * as cursors from "./cursors/functions.ts";
 import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
@@ -69,8 +68,6 @@ for (const [index, nodeId] of ids.entries()) {
 await until("both have all copies", 30_000, () =>
   nodes.every((node) => node.status().copies === partitionCount),
 );
-// This gives the logs the newest format.
-await finishUpgrade(nodes[0]!.parts);
 nodes[0]!.parts.fence.begin();
 await sample.fill(nodes);
 const stop = () => Promise.all(nodes.map((node) => node.leave()));

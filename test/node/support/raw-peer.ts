@@ -1,7 +1,7 @@
 /** A connection to a node that says whatever a test wants it to say. */
 import { MessageChannel } from "../../../src/transport/message-channel.ts";
 import type { CloseReason } from "../../../src/transport/transport.ts";
-import { protocolMax, protocolMin } from "../../../src/wire/agreement.ts";
+import { protocol } from "../../../src/model/version.ts";
 import { clientFrameLimits } from "../../../src/wire/codecs/client-codecs.ts";
 import { nodeFrameLimits } from "../../../src/wire/codecs/node-codecs.ts";
 import {
@@ -53,13 +53,12 @@ export async function dialClient(
   cluster: VirtualCluster,
   from: string,
   host: string,
-  { protocol = protocolMax, token }: { protocol?: number; token?: string } = {},
+  { token }: { token?: string } = {},
 ): Promise<RawPeer> {
   const peer = await dialRaw(cluster, from, host);
   peer.channel.send({
     type: "hello",
-    protocolMin: protocol,
-    protocolMax: protocol,
+    protocol,
     features: token === undefined ? [] : [credentialsFeature],
     channel: "data",
     cluster: "",
@@ -80,8 +79,7 @@ export async function dialNode(
   const peer = await dialRaw(cluster, name, host, true);
   peer.channel.send({
     type: "hello",
-    protocolMin,
-    protocolMax,
+    protocol,
     features: [],
     channel,
     cluster: "default",

@@ -206,7 +206,7 @@ async function allSeenBy(page: Page, { origin }: Shop, who: string): Promise<Map
     `${view}/cart/bob`,
     `${view}/wallet/bob`,
   ]);
-  const admin = [...views, "usage", "slow", "failures", "refused", ...ofKeys].map(
+  const admin = [...views, "usage", "slow", "failures", "failed", ...ofKeys].map(
     (view) => `admin/${view}`,
   );
   for (const address of [...admin, "fn/cart", "fn/cart:find", "fn/cart/bob", "fn/wallet/bob"]) {

@@ -79,7 +79,7 @@ test("an exact key opens that key, and no longer one", async () => {
 
 test("an exact key opens only that key over HTTP", async () => {
   const reads = ["", "/shown", "/notes:rows", "/events"].map((end) => `fn/user/KEY${end}`);
-  const views = ["copies", "inspect", "tasks", "refused"].map((view) => `admin/${view}/user/KEY`);
+  const views = ["copies", "inspect", "tasks", "failed"].map((view) => `admin/${view}/user/KEY`);
   for (const path of [...reads, ...views, 'fn/user:queryMany?query=shown&keys=["KEY"]']) {
     assert.equal((await ask("u1", path.replace("KEY", "u1"))).status, 200, path);
     assert.equal((await ask("u1", path.replace("KEY", "u17"))).status, 403, path);

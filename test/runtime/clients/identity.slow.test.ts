@@ -5,7 +5,7 @@ import { after, before, test } from "node:test";
 import { WebSocket } from "ws";
 import { connect } from "../../../src/entry/client.ts";
 import { crdt, defineFunction, pipe } from "../../../src/entry/main.ts";
-import { protocolMax, protocolMin } from "../../../src/wire/agreement.ts";
+import { protocol } from "../../../src/model/version.ts";
 import { clientFrameLimits } from "../../../src/wire/codecs/client-codecs.ts";
 import { LinkEncoder } from "../../../src/wire/codecs/link-codec.ts";
 import { startNode, type Credentials, type Node, type Principal } from "../../../src/entry/node.ts";
@@ -214,8 +214,7 @@ test("a client that is not known yet cannot make the node keep what it sends", a
   const encoder = new LinkEncoder(clientFrameLimits);
   encoder.write({
     type: "hello",
-    protocolMin,
-    protocolMax,
+    protocol,
     features: [],
     channel: "data",
     cluster: "",

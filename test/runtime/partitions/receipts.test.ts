@@ -91,7 +91,7 @@ test("a receipt says nothing of a batch that was lost, of another process, or of
   assert.deepEqual(log, ["b#1 holds 13"]);
 });
 
-test("a primary of the last release asks for no receipt, and gets an answer for each delta", () => {
+test("entries without a batch number get no receipt", () => {
   const { receiver, log, sent } = stage();
   receiver.receive("a#1", { entries: [delta(0), delta(3)] }, 0);
   assert.deepEqual(log, ["delta 0", "delta 3"]);

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { isYounger } from "../../../src/runtime/turns/age.ts";
 import { EntityQueue } from "../../../src/runtime/turns/entity-queue.ts";
 import type { Turn } from "../../../src/runtime/turns/turn.ts";
 
@@ -13,14 +12,13 @@ const step = fc.oneof(
   fc.record({ do: fc.constant("come" as const), age: fc.nat(9), isNested: fc.boolean() }),
   fc.record({ do: fc.constant("shift" as const) }),
   fc.record({ do: fc.constant("drop" as const), place: fc.nat(40) }),
-  fc.record({ do: fc.constant("ask" as const), age: fc.nat(9) }),
 );
 
-test("a queue lets wait and sends away whom a plain list of all who wait would", () => {
+test("a queue behaves like a plain list of all who wait", () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 300 }), (steps) => {
       const queue = new EntityQueue("f/k");
-      let waiting: Turn[] = [];
+      const waiting: Turn[] = [];
       for (const one of steps) {
         if (one.do === "come") {
           const turn = turnOf(one.age, one.isNested);
@@ -28,14 +26,9 @@ test("a queue lets wait and sends away whom a plain list of all who wait would",
           waiting.push(turn);
         } else if (one.do === "shift") {
           assert.equal(queue.shift(), waiting.shift());
-        } else if (one.do === "drop") {
+        } else {
           const [turn] = waiting.splice(one.place % Math.max(1, waiting.length), 1);
           if (turn !== undefined) queue.drop(turn);
-        } else {
-          const asking = turnOf(one.age, false);
-          const isSentAway = (turn: Turn): boolean => turn.isNested && isYounger(turn, asking);
-          assert.deepEqual(new Set(queue.takeYounger(asking)), new Set(waiting.filter(isSentAway)));
-          waiting = waiting.filter((turn) => !isSentAway(turn));
         }
         assert.equal(queue.waitingCount, waiting.length);
         const ages = waiting.filter(({ isNested }) => isNested).map(({ ageTime }) => ageTime);

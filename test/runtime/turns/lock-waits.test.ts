@@ -62,17 +62,9 @@ async function open(t: TestContext, ids = ["a", "b", "c"]) {
   const at = (key: string) => stage.client.get("room", key);
   const keys: string[] = [];
   for (let n = 0; n < 6; n++) keys.push(stage.keyOn(ids[n % ids.length]!, "room", keys));
-  /** Has the nodes behave as if one of them were of 0.7.0. */
-  const linkOldNode = (): void => {
-    for (const { parts } of stage.cluster.running()) {
-      for (const { data } of parts.links.upLinks()) t.mock.getter(data!, "protocol", () => 14);
-      for (const { identity } of parts.links.upLinks()) parts.upgrade.linkUp(identity.id);
-    }
-  };
   return {
     ...stage,
     at,
-    linkOldNode,
     keys: keys as [string, string, string, string, string, string],
   };
 }
@@ -87,20 +79,17 @@ const meetings: Record<string, (root: string, locked: string, other: string) => 
   ],
 };
 for (const [name, stepOf] of Object.entries(meetings)) {
-  for (const isMixed of [false, true]) {
-    test(isMixed ? `${name}, but not beside a node of 0.7.0` : name, async (t) => {
-      const { at, keys, time, done, linkOldNode } = await open(t);
-      const [root, locked, slow, caller, other] = keys;
-      if (isMixed) linkOldNode();
-      const holding = at(root).atomic([
-        ["plain", locked],
-        ["plain", slow, [500]],
-      ]);
-      await time.sleep(50);
-      await done(Promise.all([holding, at(caller).plain([stepOf(root, locked, other)])]));
-      assert.equal(runs.filter((key) => key === caller).length > 1, isMixed);
-    });
-  }
+  test(name, async (t) => {
+    const { at, keys, time, done } = await open(t);
+    const [root, locked, slow, caller, other] = keys;
+    const holding = at(root).atomic([
+      ["plain", locked],
+      ["plain", slow, [500]],
+    ]);
+    await time.sleep(50);
+    await done(Promise.all([holding, at(caller).plain([stepOf(root, locked, other)])]));
+    assert.equal(runs.filter((key) => key === caller).length, 1);
+  });
 }
 
 test("a nested call whose ctx.transact meets an older transaction waits for it", async (t) => {

@@ -7,7 +7,6 @@ import {
   type HandlerContext,
   type QueryContext,
 } from "../../../src/entry/main.ts";
-import { parseAskPath } from "../../../src/runtime/turns/ask-path.ts";
 import { openStage } from "./stage.ts";
 
 const [minuteMs, dayMs] = [60_000, 86_400_000];
@@ -254,22 +253,23 @@ for (const way of ["byTimer", "bySend", "byTask"] as const) {
 
 test("calls take effect once if 0.6.0 has recorded the first run's under their positions", async (t) => {
   const { cluster, handle, hang, valuesOf } = await open(t, async (ctx) => {
-    for (const value of [1, 2]) await ctx.get(book, "log").note(value);
+    for (const value of runCount === 1 ? [1, 2, 1] : [1, 2, 1, 1])
+      await ctx.get(book, "log").note(value);
     await ctx.get(book, "middle").pass("deep");
     return [];
   });
-  const { caller, upgrade } = cluster.running()[0]!.parts;
-  upgrade.inherit(undefined);
+  const { caller } = cluster.running()[0]!.parts;
+  const positions = ["1", "2", "3", "4", "4.1"];
   const ask = caller.ask.bind(caller);
   t.mock.method(caller, "ask", (...[request, done]: Parameters<typeof ask>) => {
-    const path = parseAskPath(request.metadata.path).position;
+    const path = positions.shift()!;
     return ask(
       runCount > 1 ? request : { ...request, metadata: { ...request.metadata, path } },
       done,
     );
   });
   await hang(() => handle.bySend(), 3_000);
-  assert.deepEqual([await valuesOf("log"), await valuesOf("deep")], [[1, 2], [1]]);
+  assert.deepEqual([await valuesOf("log"), await valuesOf("deep")], [[1, 2, 1, 1], [1]]);
 });
 
 test("an ask that takes the position of an earlier run's ask has another id", async (t) => {

@@ -3,10 +3,11 @@ import { decodeUtf8, textEncoder } from "../../../codec/utf8.ts";
 import { isRecord } from "../../../definition/checks/options.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { ProcessId } from "../../../model/ids.ts";
+import { storedFormats } from "../../../model/version.ts";
+import { currentHead } from "../../../old-formats/bucket.ts";
 import type { Stamp } from "../../../runtime/keeper.ts";
 import { dateOf } from "./dating.ts";
 import { instantNameOf } from "./instant.ts";
-import { newestBucketFormat } from "./version.ts";
 
 export const headKey = "head.json";
 
@@ -44,7 +45,7 @@ export interface Head {
   readonly sweptAt: number;
   /** How long instants are kept, as a coordinator was last told. */
   readonly keepMs?: number | undefined;
-  /** The cluster that owns the prefix, which clusters before format 11 did not write. Read it with `ownerOf`. */
+  /** The cluster that owns the prefix. A head of bucket format 1 may lack it. */
   readonly owner?: Owner | undefined;
   /** The id of an earlier cluster whose failed data folders this one has started without. */
   readonly outlived?: string | undefined;
@@ -70,11 +71,6 @@ export interface Owner {
   readonly stamps: readonly Stamp[];
 }
 
-/** Ignores the owner of an earlier cluster, which version 0.3.0 keeps when it claims a head. */
-export function ownerOf(head: Head | undefined): Owner | undefined {
-  return head?.owner?.genesis === head?.genesis ? head?.owner : undefined;
-}
-
 /** The dates of the oldest and the newest instant, or 0 if there is none. */
 export function keptRangeOf(head: Head | undefined): { oldestAt: number; newestAt: number } {
   const { oldestAt: at = 0, oldestShiftMs: shiftMs, instant = "" } = head ?? {};
@@ -94,14 +90,18 @@ export function encodeHead(head: Head): Uint8Array {
  */
 export function decodeHead(bytes: Uint8Array, url: string): Head {
   const head = parsed(bytes);
-  if (isRecord(head) && typeof head["format"] === "number" && head["format"] > newestBucketFormat) {
+  if (
+    isRecord(head) &&
+    typeof head["format"] === "number" &&
+    head["format"] > storedFormats.bucket
+  ) {
     throw new LatticeError(
       "failed_precondition",
       `${url} was written by a later version of latticework (format ${head["format"]}, this one ` +
-        `knows ${newestBucketFormat}): upgrade this node`,
+        `knows ${storedFormats.bucket}): upgrade this node`,
     );
   }
-  if (isHead(head)) return head;
+  if (isHead(head)) return currentHead(head);
   throw new LatticeError(
     "failed_precondition",
     `${url}/${headKey} is damaged, or belongs to another program. If the prefix holds instants, ` +

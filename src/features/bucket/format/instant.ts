@@ -2,19 +2,11 @@
 import { decodeBase64, encodeBase64 } from "../../../codec/base64.ts";
 import type { PartitionId } from "../../../model/ids.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
-import type { FormatStages } from "../../../wire/messages.ts";
 import type { StreamPosition } from "../../../wire/replication-messages.ts";
 import { dateOf, type Dating } from "./dating.ts";
 
 export interface Instant extends Dating {
   readonly format: number;
-  /** How far the cluster was in upgrading its format. Version 0.3.0 does not record it. */
-  readonly stages?: Partial<FormatStages>;
-  /**
-   * The cluster time at which version 0.7.0 or an earlier one last ran in the cluster, or 0 if none
-   * ever did. It is absent if such a version wrote the instant, or may have been a member.
-   */
-  readonly upgradedAt?: number | undefined;
   /** Counts the prefix's instants, across generations. */
   readonly number: number;
   readonly generation: number;

@@ -10,7 +10,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { Stamp } from "../../../runtime/keeper.ts";
 import { answering, type RequestName } from "../../../runtime/operations.ts";
 import { checkSecret } from "../starting/check-start.ts";
-import { ownerOf, type Head, type Owner } from "../format/head.ts";
+import { type Head, type Owner } from "../format/head.ts";
 import type { NewHead } from "../head-keeper.ts";
 import type { Buckets } from "../open-buckets.ts";
 import { answerMs } from "../requests.ts";
@@ -67,7 +67,7 @@ export class Ownership {
    * @throws Superseded if the cluster must stop, and any other LatticeError if it must not write now
    */
   async confirm(found: Head | undefined, next: NewHead): Promise<Owner> {
-    const owner = ownerOf(found);
+    const owner = found?.owner;
     if (owner !== undefined && owner.writer !== this.#process) await this.#check(found!, owner);
     const stamps = await this.#newStamps(owner?.stamps ?? [], next.instant !== found?.instant);
     const { fingerprints } = this.#buckets;

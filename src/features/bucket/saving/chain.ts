@@ -16,7 +16,7 @@ import {
   type Instant,
   type InstantName,
 } from "../format/instant.ts";
-import { firstBucketFormat } from "../format/version.ts";
+import { storedFormats } from "../../../model/version.ts";
 import type { Parent } from "./next-instant.ts";
 import type { OwnBucket } from "../open-buckets.ts";
 import { keepMsOf, partitionsToRewrite } from "../sweeping/retention.ts";
@@ -93,7 +93,7 @@ export class Chain {
   async #readParent(key: string | undefined): Promise<Parent | undefined> {
     if (key === undefined) return (this.parent = undefined);
     if (key !== this.parent?.key) this.parent = await this.#read(key);
-    const blank = { format: firstBucketFormat, checkpoint: 0, partitions: [], objects: [] };
+    const blank = { format: storedFormats.bucket, checkpoint: 0, partitions: [], objects: [] };
     return this.parent ?? { key, instant: { ...instantNameOf(key)!, ...blank } };
   }
 
@@ -119,7 +119,6 @@ export class Chain {
 
   async #isUnchanged(): Promise<boolean> {
     if (this.mustWrite || this.parent === undefined) return false;
-    if (this.parent.instant.upgradedAt !== this.#runtime.upgrade.saved) return false;
     return isUnchangedSince(this.#runtime, this.parent.instant);
   }
 

@@ -3,7 +3,7 @@ import { isLive } from "../../../membership/member.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Head } from "../format/head.ts";
-import { bucketFormatAt, firstBucketFormat } from "../format/version.ts";
+import { storedFormats } from "../../../model/version.ts";
 import type { HeadKeeper, NewHead } from "../head-keeper.ts";
 import type { Buckets } from "../open-buckets.ts";
 
@@ -80,18 +80,24 @@ export class ClusterHead {
    */
   async #first(genesis: string): Promise<NewHead> {
     const { cluster, hasDisk: hasDisks, source, own, firstHead } = this.#buckets;
-    const { routes, fence, format, platform } = this.#runtime;
+    const { routes, fence, platform } = this.#runtime;
     const known = this.#last ?? (firstHead?.genesis === genesis ? firstHead : undefined);
     const owner = { cluster, partitionCount: routes.partitionCount, genesis, generation: 1 };
     const facts = { members: [], isClosed: false, hasDisks, heldAt: fence.heldAt, sweptAt: 0 };
-    const head = { ...owner, copyOf: source?.archive.url, ...known, ...facts };
+    const head = {
+      ...owner,
+      copyOf: source?.archive.url,
+      ...known,
+      ...facts,
+      format: storedFormats.bucket,
+    };
     const [newest] = (await own!.archive.instantsUpTo(Infinity).next()).value ?? [];
     if (newest ?? known)
       platform.logger.warn(`the head of ${own!.archive.url} has vanished: writing it again`);
-    if (newest === undefined) return { format: firstBucketFormat, ...head };
+    if (newest === undefined) return head;
     const { key: instant, generation, at } = newest;
     const oldestAt = head.oldestAt ?? Math.min(at, fence.generation!.restoredAt);
-    return { ...head, format: bucketFormatAt(format.stages), instant, generation, oldestAt };
+    return { ...head, instant, generation, oldestAt };
   }
 
   #members(): readonly string[] {

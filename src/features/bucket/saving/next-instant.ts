@@ -3,7 +3,6 @@ import { assert } from "../../../model/assert.ts";
 import type { PartitionId } from "../../../model/ids.ts";
 import { sameTerm } from "../../../model/term.ts";
 import type { StreamPosition } from "../../../wire/replication-messages.ts";
-import type { FormatStages } from "../../../wire/messages.ts";
 import { datingAfter, type Moment } from "../format/dating.ts";
 import {
   livePartitions,
@@ -12,7 +11,7 @@ import {
   type SavedPartition,
 } from "../format/instant.ts";
 import type { StoredInstant } from "../format/instant-delta.ts";
-import { bucketFormatAt } from "../format/version.ts";
+import { storedFormats } from "../../../model/version.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -118,12 +117,7 @@ export type Parent = StoredInstant;
 export function instantAfter(
   parent: Parent | undefined,
   { number, isCheckpoint, since }: Plan,
-  {
-    generation,
-    stages,
-    upgradedAt,
-    ...moment
-  }: Moment & Pick<Instant, "generation" | "upgradedAt"> & { stages: FormatStages },
+  { generation, ...moment }: Moment & Pick<Instant, "generation">,
   uploads: readonly Uploaded[],
 ): Instant {
   const before = parent?.instant;
@@ -148,9 +142,7 @@ export function instantAfter(
       livePartitions(object, partitions).next().done !== true,
   );
   return {
-    format: bucketFormatAt(stages),
-    stages,
-    upgradedAt,
+    format: storedFormats.bucket,
     number,
     generation,
     ...datingAfter(before, moment),
@@ -206,6 +198,7 @@ export function instantOfSuccessor(
   // The new cluster cannot tell what changed before its start.
   return withChangesKept({
     ...instant,
+    format: storedFormats.bucket,
     number: instant.number + 1,
     generation,
     ...datingAfter(instant, moment),

@@ -1,11 +1,9 @@
 /** Takes a cut, and has every node upload its part. */
 import type { PartitionId } from "../../../model/ids.ts";
 import type { Timer } from "../../../platform/platform.ts";
-import { areSameStages } from "../../../runtime/cluster/format-stage.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Backups } from "../../backup/feature.ts";
 import type { Instant } from "../format/instant.ts";
-import { stagesAt } from "../format/version.ts";
 import { instantAfter, nothingUploaded, planAfter, type Parent } from "./next-instant.ts";
 import { answerMs, unchangedRequest, uploadRequest, type UploadOrder } from "../requests.ts";
 import { cutOfSurvivors, type Survey } from "../aside/survivors.ts";
@@ -24,11 +22,7 @@ interface SaveOptions extends Pick<UploadOrder, "generation" | "isAside" | "asid
 }
 
 /** Whether the cluster is known to be as it was at an instant. This pauses no call. */
-export async function isUnchangedSince(
-  { requests, format }: Runtime,
-  instant: Instant,
-): Promise<boolean> {
-  if (!areSameStages(stagesAt(instant), format.stages)) return false;
+export async function isUnchangedSince({ requests }: Runtime, instant: Instant): Promise<boolean> {
   const marks = instant.partitions.map(({ mark }) => mark);
   const counts = await requests.askAll(unchangedRequest, marks, { timeoutMs: answerMs });
   return counts.reduce<number>((sum, count) => sum + (count ?? 0), 0) === marks.length;
@@ -70,13 +64,7 @@ export async function saveCut(
     });
     const uploaded = await Promise.all(uploads);
     const moment = { at, wallAheadMs: await wallAhead };
-    // By now, each node has announced the format of everything that it has uploaded.
-    return instantAfter(
-      parent,
-      plan,
-      { ...how, ...moment, stages: runtime.format.stages, upgradedAt: runtime.upgrade.saved },
-      uploaded,
-    );
+    return instantAfter(parent, plan, { ...how, ...moment }, uploaded);
   } finally {
     timer.cancel();
     backups.endCut(cut);

@@ -21,7 +21,7 @@ import { renewMs } from "../saving/coordinator.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
 import type { Head, Owner } from "../format/head.ts";
 import { instantFolder, type Instant } from "../format/instant.ts";
-import { firstBucketFormat, stagesAt } from "../format/version.ts";
+import { storedFormats } from "../../../model/version.ts";
 import type { HeadKeeper, NewHead } from "../head-keeper.ts";
 import { loadInstant, withWayOut } from "./load.ts";
 import { instantOfSuccessor } from "../saving/next-instant.ts";
@@ -260,7 +260,7 @@ export class Founder {
     await this.#checkPrefix(old);
     const { partitionCount } = this.#runtime.routes;
     const first = {
-      format: firstBucketFormat,
+      format: storedFormats.bucket,
       cluster,
       partitionCount,
       hasDisks: false,
@@ -330,10 +330,9 @@ export class Founder {
         generation: head!.generation,
         mark,
       };
-      const upgradedAt = this.#runtime.upgrade.saved;
-      const first = { ...instantOfSuccessor({ key, instant }, now), upgradedAt };
+      const first = instantOfSuccessor({ key, instant }, now);
       const firstKey = await this.#patiently(() => archive.writeInstant(first));
-      await this.#changeOwn({ instant: firstKey });
+      await this.#changeOwn({ format: first.format, instant: firstKey });
       return head!.heldAt;
     }
     if (source === undefined) return 0;
@@ -362,12 +361,10 @@ export class Founder {
     archive: Archive,
     find: () => Promise<Instant>,
   ): Promise<Instant> {
-    const { platform, routes, format, upgrade } = this.#runtime;
+    const { platform, routes } = this.#runtime;
     try {
       const instant = await this.#patiently(find);
       checkCount(archive.url, instant.partitions.length, routes.partitionCount);
-      format.inherit(stagesAt(instant), archive.url);
-      upgrade.inherit(instant.upgradedAt);
       await loadInstant({ platform, archive, instant, founding, signal: this.#stopping.signal });
       await checkCode(this.#runtime, this.#buckets, archive, (partition, name) =>
         founding.replicas[partition]!.stateBytes(name),

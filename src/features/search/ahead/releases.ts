@@ -195,8 +195,7 @@ export class Releases {
   #addPart(release: Release, registered: RegisteredFunction): FunctionIndex {
     const part = this.#create(registered);
     part.logsFailures = release === this.#next;
-    part.defersChanges =
-      release === this.#next ? release.sweep !== undefined : this.#mayMigrateWrites(registered);
+    part.defersChanges = release === this.#next || this.#mayMigrateWrites(registered);
     release.parts.set(registered.name, part);
     return part;
   }

@@ -43,7 +43,7 @@ export interface Batch {
   readonly requester: Omit<Requester, "noteSeen" | "noteDegraded">;
   /** The conditions by which the keys were found, if they were. */
   readonly where?: unknown;
-  /** For each key, the tag that replaces the requester's. Since protocol 15. */
+  /** For each key, the tag that replaces the requester's. */
   readonly readTags?: readonly string[];
 }
 

@@ -27,16 +27,16 @@ export const reportOperation: RequestName<Report, readonly ReadTag[]> = "(reads-
 /** Asks a node for the report that it owes the given host, and whether it serves any key degraded. */
 export const owedOperation: RequestName<NodeId, Report & { readonly isDegraded: boolean }> =
   "(reads-owed)";
-/** Like `owedOperation`, but a run with an untracked read still waits its second. Since protocol 15. */
+/** Like `owedOperation`, but a run with an untracked read still waits its second. */
 export const changedOperation: typeof owedOperation = "(reads-changed)";
-/** Asks a host which of the results that a node keeps a run may reuse. Since protocol 15. */
+/** Asks a host which of the results that a node keeps a run may reuse. */
 export const reuseOperation: RequestName<
   readonly [from: NodeId, run: ReadTag, results: readonly ReadTag[]],
   readonly boolean[]
 > = "(reads-reuse)";
 /**
  * Asks a node what a run has reused there, and ends that run's reuse. The answer is `null` if the
- * node does not know, also when it is asked again. Since protocol 15.
+ * node does not know, also when it is asked again.
  */
 export const reusedOperation: RequestName<ReadTag, readonly Reused[] | null> = "(reads-reused)";
 /** Asks a node for its report to the given host as it stands. */

@@ -139,16 +139,10 @@ export class TrackedQueries {
     return offers?.run.tag === run ? this.#reuse.offer(offers, caller, results) : [];
   }
 
-  /** Whether all nodes take part in reuse. Those of 0.7.0 do not say when a query reads the time. */
-  #isUpgraded(): boolean {
-    const { requests, format } = this.#runtime;
-    return requests.peers.every((node) => format.speaks(node, 15));
-  }
-
   /** Returns the reads that a run adds to: those of the last run, if it may reuse their results. */
   #readsFor(tracked: Tracked): ReadTree {
     const { selection } = tracked;
-    const mayReuse = this.#options.mayReuse(selection) && this.#isUpgraded();
+    const mayReuse = this.#options.mayReuse(selection);
     const isForNewWatcher = selection.runCount <= selection.firstRunOfNewest;
     const isAfresh = !mayReuse || isForNewWatcher || tracked.startsAfresh;
     if (isAfresh || tracked.reads?.isReusing !== true) this.#dropReads(tracked);

@@ -31,7 +31,7 @@ export function recordsOfInterruption(
   journal: Journal,
   error: LatticeError,
 ): EndedCall[] {
-  if (journal.hasOnlyDraws || !isWorthClosing(journal, error)) return [];
+  if (!isWorthClosing(journal, error)) return [];
   const isStall = error.code === "deadline_exceeded" && isStalling(turn, journal);
   return journal.close(afterInterruption(journal, isStall ? journal.opening.stallCount + 1 : 0));
 }
@@ -63,7 +63,7 @@ export function endFailedRun(
   error: LatticeError,
 ): EndedCall[] | Opening {
   const journal = turn.hasRun ? lastJournalOf(turn, services, entity) : undefined;
-  if (journal === undefined || journal.hasOnlyDraws) return [];
+  if (journal === undefined) return [];
   const isAccident = !isDeliberate(error);
   const isKept = mustBeKept(turn, journal, error);
   if (!isKept && !isWorthClosing(journal, error)) return [];
@@ -128,6 +128,6 @@ const lateUndoWarning =
 
 /** Returns the records for a nested call that has changed nothing, and may be made again under its name. */
 export function recordsOfNoEffect(journal: Journal | undefined): EndedCall[] {
-  if (journal === undefined || journal.storage.isEmpty || journal.hasOnlyDraws) return [];
+  if (journal === undefined || journal.storage.isEmpty) return [];
   return journal.close(afterNoEffect(journal));
 }

@@ -42,8 +42,6 @@ const firstOpening: Opening = {
 /** What a journal needs from its turn. */
 export interface Run extends RunningCode {
   readonly isAsking: boolean;
-  /** Whether no node of version 0.7.0 can run the work again. */
-  readonly isUpgraded: boolean;
   readonly clock: Pick<Clock, "now">;
   /** Whether an earlier run, which has left no note, may have a call on its way. */
   mayFollowLostRun(): boolean;
@@ -84,10 +82,8 @@ export class Journal {
   /** The steps that this run has made, in their order. */
   readonly made: MadeStep[] = [];
   readonly missing: MissingCalls | undefined;
-  /** Whether it stores nothing but draws, and no opening, because version 0.7.0 would misread it otherwise. */
-  readonly hasOnlyDraws: boolean;
   /** Whether callees get the ids that version 0.7.0 gave them. */
-  hasEarlierIds: boolean;
+  readonly hasEarlierIds: boolean;
   /** Whether earlier runs may have made calls that neither the notes nor this run have shown yet. */
   isBehind: boolean;
   /** Whether this run knows that it is not the first. */
@@ -136,8 +132,6 @@ export class Journal {
     this.missing = retry && new MissingCalls(retry);
     this.hasEarlierIds = notes.some(({ hasEarlierIds }) => hasEarlierIds);
     this.#salt = notes.findLast(({ salt }) => salt !== undefined)?.salt;
-    this.hasOnlyDraws =
-      !run.isUpgraded && script.steps.length === 0 && notes[0]?.opening === undefined;
     this.isBehind = !isComplete;
     this.isRerun = notes.length > 0;
     this.#steps = script.steps.slice();
@@ -208,11 +202,6 @@ export class Journal {
     return counts;
   }
 
-  /** Makes the next call of a handler wait for a note. */
-  needsNote(): void {
-    this.#hasNews = true;
-  }
-
   /** Returns a random number that all runs of this work share, retries included. */
   salt(random: Random): number {
     this.#hasNews ||= this.#salt === undefined;
@@ -221,7 +210,7 @@ export class Journal {
 
   /** Is called when `ctx` makes an id, which depends on the order of the handler's work. */
   madeId(): void {
-    this.#hasNews ||= this.#hasRaced && !this.hasOnlyDraws;
+    this.#hasNews ||= this.#hasRaced;
   }
 
   /** Returns the step of an earlier run that a request repeats, or else the number of a new one. */
@@ -349,12 +338,12 @@ export class Journal {
     step.drawn = this.draws.counts;
     if (this.#unsaved.at(-1) !== step) this.#unsaved.push(step);
     if (this.#fresh?.has(step) === true) this.isBehind = false;
-    this.#hasNews ||= !this.hasOnlyDraws && isNews(step, isRaced);
+    this.#hasNews ||= isNews(step, isRaced);
   }
 
   /** Returns the records that store what is new since the last note. */
   takeNews(): EndedCall[] {
-    const steps = [...new Set(this.hasOnlyDraws ? [] : this.#unsaved)].map((step) =>
+    const steps = [...new Set(this.#unsaved)].map((step) =>
       step.seenAt === 0 ? unseen(step) : step,
     );
     this.#unsaved = [];

@@ -1,6 +1,6 @@
 /**
- * The stored form of a journal. Each note is the value `[seed, readings, rest]`. Version 0.7.0 writes
- * and reads only the first two, so the two versions repeat each other's draws. The rest is binary,
+ * The stored form of a journal. Each note is the value `[seed, readings, rest]`. Those that version
+ * 0.7.0 stored have only the first two. The rest is binary,
  * because a value may not have as many parts as a long run has steps.
  */
 import { ByteReader } from "../../../codec/byte-reader.ts";

@@ -1,7 +1,7 @@
 /** Opens the journal of a turn. */
 import type { Entity } from "../../../state/entity.ts";
 import { noteRecordOf } from "../../turns/call-records.ts";
-import { isUpgraded, type TurnServices } from "../../turns/turn-services.ts";
+import type { TurnServices } from "../../turns/turn-services.ts";
 import type { Turn } from "../../turns/turn.ts";
 import { hasName, nameOfNote } from "../ask-names.ts";
 import { workOf } from "../work.ts";
@@ -25,7 +25,7 @@ export function lastJournalOf(
 
 function open(turn: Turn, services: TurnServices, entity: Entity): Journal | undefined {
   if (!keepsJournal(turn)) return undefined;
-  workOf(turn, services, entity);
+  workOf(turn, entity);
   const storage = new Storage((mark) => noteRecordOf(turn, nameOfNote(turn, services, mark)));
   // A note always counts among these bytes, and most keys have none.
   const notes = entity.retryBytes > 0 ? storage.load(entity) : [];
@@ -41,13 +41,11 @@ function keepsJournal(turn: Turn): boolean {
 export class TurnRun implements Run {
   readonly clock: Run["clock"];
   readonly timers: Run["timers"];
-  readonly isUpgraded: boolean;
   readonly #turn: Turn;
   readonly #store: TurnServices["store"];
 
   constructor(turn: Turn, services: TurnServices) {
     const { platform, store } = services;
-    this.isUpgraded = isUpgraded(services);
     this.clock = platform.clock;
     this.timers = platform.timers;
     this.#turn = turn;

@@ -6,7 +6,6 @@ import { pathToFileURL } from "node:url";
 import { launchInspectable } from "../../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
 import { chainLimits } from "../../../../src/features/bucket/saving/next-instant.ts";
-import { newestFormat } from "../../../../src/model/version.ts";
 import { recentLimits } from "../../../../src/replication/copy/recent-commits.ts";
 import type { Known } from "../../../node/data-folders/functions.ts";
 import { partitionCountOf } from "../../../node/data-folders/partition-count.ts";
@@ -31,7 +30,6 @@ const node = await launchInspectable(
   },
   { ways: new Map(), partitionCount: partitionCountOf(format) },
 );
-node.parts.format.require(newestFormat, "a sample");
 const saved = async (): Promise<void> => {
   const now = node.parts.clusterNow();
   const isSaved = (): boolean => node.parts.clusterNow() - node.figures().bucket!.lagMs > now;

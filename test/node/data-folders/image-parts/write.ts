@@ -6,7 +6,6 @@ import { cpSync, rmSync } from "node:fs";
 import path from "node:path";
 import { nodeFolder } from "../../../../src/platform/node/node-folder.ts";
 import { nodePlatform } from "../../../../src/platform/node/node-platform.ts";
-import { stagesBy } from "../../../../src/runtime/cluster/format-stage.ts";
 import { cutIntoParts } from "../../../../src/runtime/disk/image-parts.ts";
 import { NodeDisk } from "../../../../src/runtime/disk/node-disk.ts";
 import { DiskLog } from "../../../../src/storage/disk-log.ts";
@@ -19,7 +18,6 @@ for (const id of ["a", "b"]) {
   rmSync(target, { recursive: true, force: true });
   cpSync(path.join(import.meta.dirname, "../format-2", id), target, { recursive: true });
   const disk = await NodeDisk.open({ folder: nodeFolder(target), platform });
-  disk.note(stagesBy(() => "finished"));
   await disk.close();
   const log = new DiskLog({
     folder: nodeFolder(target),

@@ -9,7 +9,6 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { launchInspectable } from "../../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
-import { newestFormat } from "../../../../src/model/version.ts";
 import type { LatticeNode } from "../../../../src/node/lattice-node.ts";
 import { runCli } from "../../../cli/cli-process.ts";
 import { secret } from "../../../features/bucket/samples/functions.ts";
@@ -38,7 +37,6 @@ await until("both have all copies", 30_000, () =>
   nodes.every((node) => node.status().copies === partitionCount),
 );
 const { parts } = nodes[0]!;
-parts.format.require(newestFormat, "a sample");
 await fill(nodes);
 const filledAt = parts.clusterNow();
 const { how, stderr } = await runCli([

@@ -9,45 +9,16 @@ import {
 } from "../../features/failed-sends/resolve-batch.ts";
 import type { SendFilter } from "../../features/failed-sends/send-filter.ts";
 import type { EntityName } from "../../model/ids.ts";
-import type { Principal } from "../../model/principal.ts";
-import type { LatticeNode } from "../../node/lattice-node.ts";
 import { sendersPageMax } from "../../node/reports/refused-sends.ts";
-import { notReportedNotes, refusedNotes } from "../../views/failure-rows.ts";
-import type { ResolveProgress } from "../../views/views.ts";
-import { refusedOf } from "../views/refused.ts";
+import { notReportedNotes } from "../../views/failure-rows.ts";
 import { notReported, survey } from "../views/survey.ts";
 import { Sweep, type Job, type Jobs } from "./sweep.ts";
-
-type Batch = ResolveProgress["sends"][number];
 
 interface Order {
   readonly action: BatchRequest["action"];
   /** A function, `function/key`, or "" for all. */
   readonly sender: string;
   readonly filter?: SendFilter | undefined;
-  /** Collects the ids of the sends that were handled. */
-  readonly batches?: Batch[];
-}
-
-/**
- * Returns the steps of the work, which advances only while they are read.
- * @throws LatticeError as `refusedOf` does
- */
-export async function resolveAll(
-  node: LatticeNode,
-  principal: Principal,
-  { action, sender }: Order,
-): Promise<AsyncIterable<ResolveProgress>> {
-  const view = await refusedOf(node, principal, { sender, limit: "1" });
-  const sweep = new Sweep(node, view.count);
-  sweep.note(...refusedNotes(view));
-  async function* steps(): AsyncGenerator<ResolveProgress> {
-    const batches: Batch[] = [];
-    const jobs = sendJobs(sweep, { action, sender, batches });
-    for await (const { count, total, problems } of sweep.run(jobs))
-      yield { count, total, sends: batches.splice(0), ...(problems && { problems }) };
-  }
-  return steps();
 }
 
 /** Yields a job for each key that has failed sends, in the order of their names. */
@@ -61,7 +32,7 @@ export async function* sendJobs(sweep: Sweep, order: Order): Jobs {
   }
 }
 
-function jobOf(sweep: Sweep, key: EntityName, { action, filter, batches }: Order): Job {
+function jobOf(sweep: Sweep, key: EntityName, { action, filter }: Order): Job {
   let until: BatchRequest["until"] = null;
   return {
     key,
@@ -74,7 +45,6 @@ function jobOf(sweep: Sweep, key: EntityName, { action, filter, batches }: Order
       const { ids, hasMore } = result;
       until = result.until;
       sweep.counts.count += ids.length;
-      if (ids.length > 0) batches?.push({ sender: key, ids });
       if (!hasMore) return "done";
       return ids.length > 0 ? "more" : "full";
     },
