@@ -81,7 +81,6 @@ test("what cannot be is refused with what can", async () => {
     ["export", "GET", 404, /there is no partition ''/],
     ["import?replace-before=now", "POST", 400, /must be a time such as/],
     ["drain", "GET", 405, /use POST/],
-    ["upgrade/finish", "GET", 405, /use POST/],
     [`forget/${second.id}`, "POST", 409, /./],
     ["forget/nobody", "POST", 404, /nobody/],
   ] as const) {
@@ -130,7 +129,6 @@ test("looking needs the grant to observe, and changing anything the grant to ope
   for (const [page, method] of [
     ["export/0", "GET"],
     ["import", "POST"],
-    ["upgrade/finish", "POST"],
   ] as const) {
     assert.equal(await statusOf(page, method), 401);
     assert.equal(await statusOf(page, method, tokens.ann), 403);

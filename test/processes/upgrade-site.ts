@@ -168,13 +168,22 @@ export class Site {
     await this.succeed(version, at, "deploy", "deployed.ts");
   }
 
+  /** Imports an entry point of a version's package. */
+  entry<T>(version: Version, name: string): Promise<T> {
+    const file = path.join(this.#packages.get(version)!, `dist/entry/${name}.js`);
+    return import(pathToFileURL(file).href) as Promise<T>;
+  }
+
+  url(at: number): string {
+    return `http://127.0.0.1:${this.#ports[at]!}`;
+  }
+
   /** Connects a version's client to the running nodes or to one of them, until the test ends. */
   async connect<F extends AnyFunctions = Functions>(
     version: Version,
     only?: number,
   ): Promise<Client<F>> {
-    const entry = pathToFileURL(path.join(this.#packages.get(version)!, "dist/entry/client.js"));
-    const library = (await import(entry.href)) as { connect: typeof connect };
+    const library = await this.entry<{ connect: typeof connect }>(version, "client");
     const direct = only === undefined;
     const nodes = (direct ? [...this.#nodes.keys()] : [only]).map((at) => this.#address(at));
     const client = await library.connect<F>({ nodes, direct, timeoutMs: patienceMs });
@@ -199,7 +208,7 @@ export class Site {
   /** Waits until a node finds that every running node has a copy of everything, as `status` would. */
   async whole(at: number): Promise<Overview> {
     const { partitionCount = 1_024, expectedTrouble } = this.#options;
-    const url = `${this.#address(at).replace("ws", "http")}/admin/overview`;
+    const url = `${this.url(at)}/admin/overview`;
     let view: Overview | undefined;
     await this.until(`n${at} finds the cluster whole`, async () => {
       const answer = await fetch(url).catch(() => undefined);
@@ -224,7 +233,7 @@ export class Site {
   sendsArrived(): Promise<void> {
     return this.until("all sends have arrived", async () => {
       for (const at of this.#nodes.keys()) {
-        const answer = await fetch(`${this.#address(at).replace("ws", "http")}/admin/status`);
+        const answer = await fetch(`${this.url(at)}/admin/status`);
         if (((await answer.json()) as NodeStatus).outboxDepth > 0) return false;
       }
       return true;

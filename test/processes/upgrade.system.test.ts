@@ -1,7 +1,9 @@
 /** The steps of `docs/upgrade.md`, with processes of the last release and of this version. */
 import assert from "node:assert/strict";
 import { describe, test, type TestContext } from "node:test";
+import type * as http from "latticework/http";
 import { requires } from "../support/requires.ts";
+import type { Functions } from "./functions/upgraded-bank.ts";
 import { checkEdition, keys, load, partitionCount } from "./upgrade-checks.ts";
 import { Site, type SiteOptions } from "./upgrade-site.ts";
 
@@ -52,10 +54,11 @@ describe("from the last release", { ...requires("history"), concurrency: 2 }, ()
     const { site, check } = await openLoaded(t, { hasDisks: true }, [0, 1, 2]);
     const replace = async (at: number): Promise<void> => {
       await site.stop(at);
-      site.start("new", at, site.joining(0, 1, 2));
+      site.start("new", at, [...site.joining(0, 1, 2), "--min-nodes", "2"]);
     };
     await replace(2);
     await site.logged(2, /stop all nodes/);
+    assert.equal((await fetch(`${site.url(2)}/healthz/ready`)).status, 503);
     const old = await site.connect("old", 0);
     await Promise.all(keys.map((key) => old.get("total", key).add()));
     await replace(1);
@@ -82,7 +85,10 @@ describe("from the last release", { ...requires("history"), concurrency: 2 }, ()
       if (other === "new")
         assert.match((await site.run("new", 0, "status")).stderr, /use npx latticework@0\.8\.0/);
       else assert.match((await site.run("new", 0, "doctor")).stdout, /another protocol.*: n1 at/);
-      await site.succeed(running, 0, "call", "total/kept", "add");
+      const { httpClient } = await site.entry<typeof http>(other, "http");
+      const total = httpClient<Functions>({ nodes: [site.url(0)] }).get("total", "kept");
+      await total.add();
+      assert.equal(await total.count(), 1);
     });
   }
 });

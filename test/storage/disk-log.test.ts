@@ -220,7 +220,7 @@ test("a log of a later version is left as it is", async () => {
 });
 
 test("a log of an earlier version survives a power cut at any moment of its first change", async () => {
-  const seen = new Set<number>();
+  const seen = new Set<boolean>();
   for (let cutMs = 0; cutMs < 60; cutMs += 0.25) {
     const stage = new Stage();
     const earlier = await stage.started();
@@ -230,24 +230,19 @@ test("a log of an earlier version survives a power cut at any moment of its firs
     const header = Buffer.from(bytes.buffer, bytes.byteOffset, segmentHeaderBytes);
     header.writeUInt32LE(formatVersion - 1, 8);
     header.writeUInt32LE(crc32(header.subarray(0, -4)), segmentHeaderBytes - 4);
-    const written = Buffer.from(bytes.subarray(0, stage.file("log-1", 0).byteCount));
 
     (await stage.started()).change(2);
     await stage.time.sleep(cutMs);
     stage.disk.cutPower();
     const { values } = await stage.started();
     assert.equal(values.get(1), earlier.values.get(1));
-    assert.deepEqual(
-      Buffer.from(stage.file("log-1", 0).bytes.subarray(0, written.length)),
-      written,
-    );
-    // Only a whole segment of the new version keeps the earlier release from opening the log.
     const { names } = stage.disk.root.names.get("log-1") as StoredFolder;
-    if (names.size > 1) assert.equal(stage.file("log-1", 1).bytes[8], formatVersion);
-    assert.equal(values.has(2), names.size > 1);
-    seen.add(names.size);
+    const versions = [...names.keys()].map((_, at) => stage.file("log-1", at).bytes[8]!);
+    // The earlier release must refuse the log as soon as it has a new record.
+    if (values.has(2)) assert.ok(versions.includes(formatVersion));
+    seen.add(values.has(2));
   }
-  assert.deepEqual([...seen].sort(), [1, 2]);
+  assert.equal(seen.size, 2);
 });
 
 test("two nodes on one folder: the second is told at once", async () => {

@@ -1,14 +1,15 @@
 /**
  * Writes a sample backup and a sample bucket, each with the two open transactions of `functions.ts`:
- * `node --import tsx test/node/data-folders/ledgers/write-saved.ts format-13`. Samples that a release
+ * `node --import tsx test/node/data-folders/ledgers/write-saved.ts 0.9.0`. Samples that a release
  * wrote are never written again.
  */
 import assert from "node:assert/strict";
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { launchInspectable } from "../../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
+import { keptRangeOf, type Head } from "../../../../src/features/bucket/format/head.ts";
 import type { LatticeNode } from "../../../../src/node/lattice-node.ts";
 import { runCli } from "../../../cli/cli-process.ts";
 import { secret } from "../../../features/bucket/samples/functions.ts";
@@ -47,11 +48,10 @@ const { how, stderr } = await runCli([
   ways.get(addresses[0]!)!,
 ]);
 assert.equal(how, 0, stderr);
-await until(
-  "all is saved",
-  30_000,
-  () => parts.clusterNow() - nodes[0]!.figures().bucket!.lagMs > filledAt,
-);
+await until("all is saved", 30_000, () => {
+  const head = JSON.parse(readFileSync(path.join(bucket, "head.json"), "utf8")) as Head;
+  return keptRangeOf(head).newestAt > filledAt;
+});
 rmSync(path.join(bucket, ".staging~"), { recursive: true, force: true });
 // A node that left in order would first end the transactions.
 process.exit(0);
