@@ -146,9 +146,12 @@ test("changing a cold key of an indexed function reads it only once", async () =
   assert.deepEqual([await total(), readCount() - before], [14, 1]);
 });
 
-test("a new primary builds its index without reading cold keys", async () => {
+test("a new primary builds its index without reading cold keys", async (t) => {
   const { cluster, time, total, readCount } = await filled(["a", "b", "c"]);
   cluster.crash("a");
+  // Compacting the log reads cold keys too.
+  for (const { parts } of cluster.running())
+    t.mock.method(parts.partitions, "writeImage", () => undefined);
   const before = readCount();
   await time.sleep(15_000);
   assert.deepEqual([await total(), readCount() - before], [10, 0]);
