@@ -1,10 +1,10 @@
 /** A hook that posts an operator's orders to the node, and shows how the latest one went. */
 import { useState } from "preact/hooks";
-import type { ResolveProgress } from "../views/views.ts";
+import type { SweepProgress } from "../views/task-views.ts";
 import { Failure } from "./parts/shown.tsx";
 import { eventsOf, problemOf, request, type Problem } from "./requests.ts";
 
-type Progress = Pick<ResolveProgress, "problems">;
+type Progress = Pick<SweepProgress, "problems">;
 
 export interface Order<P> {
   /** The path to post to. */

@@ -274,6 +274,7 @@ export interface ManyReader<F, I extends boolean> {
    * the order of the keys. Fails with the error of the first key for which the query fails.
    */
   queryMany<N extends keyof F & string, K extends QueryName<QueriesOf<F[N]>, I>>(
+    this: void,
     name: N,
     keys: readonly string[],
     query: K,

@@ -12,7 +12,7 @@ import { ShuffledCycle } from "./detection/shuffled-cycle.ts";
  * How long dead and departed members are remembered, to check boot ids and to redial them after a
  * split.
  */
-export const recordLifeMs = 24 * 60 * 60_000;
+const recordLifeMs = 24 * 60 * 60_000;
 /** The maximum number of dead and departed members that are remembered. The oldest go first. */
 export const recordCountMax = 10_000;
 /** The maximum number of known members, live or dead. Further members are ignored and reported. */

@@ -177,7 +177,7 @@ test("a key shows its tasks, their errors only to operators, and one is canceled
   const payout = node.get("payout", "ann");
   await payout.begin();
   await until("both tasks are stuck", patienceMs, () => payout.isStuck());
-  const tasksFor = async (who: string) => (await view("inspect", "/payout/ann", who)).work!.tasks!;
+  const tasksFor = async (who: string) => (await view("inspect", "/payout/ann", who)).work!.tasks;
   const tasks = await tasksFor("ops");
   const wire = tasks.find(({ name }) => name === "wire")!;
   assert.deepEqual(

@@ -66,12 +66,6 @@ export async function compileAs(source: string, options: object): Promise<void> 
   await runNode([...flags, compiler, "-p", source], { cwd: source });
 }
 
-/** Checks a folder with its own `tsconfig.json`. */
-export async function compileProject(source: string): Promise<void> {
-  const flags = ["--typeRoots", ...givens.typeRoots];
-  await runNode(["--no-opt", compiler, "-p", source, ...flags], { cwd: source });
-}
-
 function writeJson(file: string, content: unknown): void {
   writeFileSync(file, JSON.stringify(content, undefined, 2));
 }

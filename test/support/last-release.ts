@@ -7,7 +7,7 @@ import { withLock } from "../../scripts/launch/lock.mjs";
 import { runNode } from "./run-command.ts";
 
 /** The commit of 0.1.0, which stores no data. */
-export const firstRelease = "a04e1e5";
+const firstRelease = "a04e1e5";
 /** The commits of the releases that store data, by version. */
 export const releases = {
   prerelease: "9f73823",
@@ -33,7 +33,7 @@ export function whyNoHistory(): string | undefined {
 }
 
 /** Writes these files and folders of a commit into `folder`, which is made if need be. */
-export function extractFiles(commit: string, paths: readonly string[], folder: string): void {
+function extractFiles(commit: string, paths: readonly string[], folder: string): void {
   mkdirSync(folder, { recursive: true });
   const archive = path.join(folder, "files.tar");
   execFileSync("git", ["archive", "-o", archive, commit, ...paths], { cwd: repositoryRoot });

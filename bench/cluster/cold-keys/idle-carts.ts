@@ -63,7 +63,7 @@ async function weigh(node: LatticeNode, form: "packed" | "cold"): Promise<number
       replica.passivate(() => false);
       if (form === "cold") replica.evict(Infinity);
     }
-    const { awake, packed } = node.figures().keys!;
+    const { awake, packed } = node.figures().keys;
     return awake.count === 0 && (form === "packed" || packed.count === 0);
   });
   return liveBytes();

@@ -30,7 +30,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     terminal.next(["status", ...givenNode(invocation)]);
     return;
   }
-  const { tasks = [], timers, sends, refused } = work;
+  const { tasks, timers, sends, refused } = work;
   const lists = [
     ["task", tasks.length, tasks.map((task) => taskRow(task, timeText))],
     ["timer", work.timerCount, timers.map((timer) => timerRow(timer, timeText))],

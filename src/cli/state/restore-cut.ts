@@ -3,7 +3,7 @@
  * `features/backup/README.md`.
  */
 import type { Terminal } from "../terminal.ts";
-import { type Backup } from "./backup-file.ts";
+import type { Backup } from "./backup-file.ts";
 import type { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import type { Refusals } from "./refusals.ts";

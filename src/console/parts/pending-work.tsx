@@ -53,7 +53,7 @@ export function PendingWorkCard({ target: { function: name, key }, mayOperate }:
 
 function Lists({ target, work, mayOperate }: PendingWorkProps & { readonly work: PendingWork }) {
   const name = `${target.function}/${target.key}`;
-  const { tasks: views = [] } = work;
+  const { tasks: views } = work;
   const tasks = views.map((task) => taskRow(task, timeText));
   const timers = work.timers.map((timer) => timerRow(timer, timeText));
   const sends = work.sends.map((send) => pendingSendRow(send, timeText));

@@ -18,7 +18,8 @@ import { uncoveredNotes } from "../../views/failure-rows.ts";
 import type { ListedTaskView, TaskAction } from "../../views/task-views.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { gatherTasks, taskOf } from "../views/tasks.ts";
-import { Sweep, type Job, type Jobs } from "./sweep.ts";
+import type { Sweep } from "./sweep.ts";
+import { type Job, type Jobs } from "./sweep.ts";
 
 const pageSize = 2_000;
 

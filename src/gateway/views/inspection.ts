@@ -37,7 +37,7 @@ export async function inspectionOf(
       timers: work.timers.map((timer) => (seesInputs ? timer : { ...timer, input: undefined })),
       sends: work.sends.map((send) => visibility.send(name, send)),
       refused: work.refused.map((send) => visibility.refusedSend(send)),
-      tasks: (work.tasks ?? []).map((task) => ({
+      tasks: work.tasks.map((task) => ({
         ...task,
         lastError: visibility.taskError(task.lastError),
       })),

@@ -13,7 +13,7 @@ import {
 } from "../../node/reports/refused-sends.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
-import { type RefusedView, type Remark } from "../../views/views.ts";
+import type { RefusedView, Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { notReported, survey } from "./survey.ts";
 

@@ -92,11 +92,12 @@ function positionPath(turn: Turn, entity: Entity, ask: AskPath): string | undefi
     const known = findRecord(turn, entity, withPath(metadata, path));
     return known.type === "hit" && numberText(known.digest) === ask.digest;
   };
-  return [..."123456789"]
+  return "123456789"
+    .split("")
     .flatMap((digit) => pathsBelow(turn, entity, digit))
     .filter((path) => /^[\d.]+$/.test(path) && path.split(".").length === metadata.chain.length)
     .filter(isSame)
-    .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))[ask.repeat];
+    .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))[ask.repeat - 1];
 }
 
 /** Whether the handler that has made a turn's call stores the answer itself, if that changes nothing. */

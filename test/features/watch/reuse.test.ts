@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../../src/model/limits.ts";
-import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+import type { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { slowTest } from "../../support/is-thorough.ts";
 import { functions, monitors, pause, service, statusPages } from "./support/status-pages.ts";
 

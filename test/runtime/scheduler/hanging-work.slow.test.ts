@@ -87,7 +87,7 @@ for (const [name, kind, advice, operation] of [
     const trouble = troubles.find(({ what }) => what.includes("missed its deadline"))!;
     assert.match(trouble.advice!, advice);
     const [, holder = "", , named] = trouble.command!;
-    const { sends, timers, tasks = [] } = pendingWorkOf(node.parts, holder);
+    const { sends, timers, tasks } = pendingWorkOf(node.parts, holder);
     const id = named ?? [...sends, ...timers, ...tasks][0]!.id;
     await cluster.settled(intervene(node.parts, holder, operation, id));
     runs.length = 0;

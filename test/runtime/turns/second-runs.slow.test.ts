@@ -262,11 +262,9 @@ test("calls take effect once if 0.6.0 has recorded the first run's under their p
   const positions = ["1", "2", "3", "4", "4.1"];
   const ask = caller.ask.bind(caller);
   t.mock.method(caller, "ask", (...[request, done]: Parameters<typeof ask>) => {
+    if (runCount !== 1 || request.metadata.chain.length === 0) return ask(request, done);
     const path = positions.shift()!;
-    return ask(
-      runCount > 1 ? request : { ...request, metadata: { ...request.metadata, path } },
-      done,
-    );
+    return ask({ ...request, metadata: { ...request.metadata, path } }, done);
   });
   await hang(() => handle.bySend(), 3_000);
   assert.deepEqual([await valuesOf("log"), await valuesOf("deep")], [[1, 2, 1, 1], [1]]);

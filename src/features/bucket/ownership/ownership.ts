@@ -10,7 +10,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { Stamp } from "../../../runtime/keeper.ts";
 import { answering, type RequestName } from "../../../runtime/operations.ts";
 import { checkSecret } from "../starting/check-start.ts";
-import { type Head, type Owner } from "../format/head.ts";
+import type { Head, Owner } from "../format/head.ts";
 import type { NewHead } from "../head-keeper.ts";
 import type { Buckets } from "../open-buckets.ts";
 import { answerMs } from "../requests.ts";

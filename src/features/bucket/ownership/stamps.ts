@@ -6,7 +6,7 @@
 import { LatticeError } from "../../../model/error.ts";
 import type { BootId } from "../../../model/ids.ts";
 import type { Stamp } from "../../../runtime/keeper.ts";
-import { type Head } from "../format/head.ts";
+import type { Head } from "../format/head.ts";
 
 /** What earlier processes have left in a data folder. */
 export interface FolderPast {
@@ -32,7 +32,7 @@ export function ageOf({ stamps, previousBoot }: FolderPast, listed: Stamp): Fold
  * had failed. A working disk may have later calls, unless the cluster has stopped in order.
  */
 export function hasOutlivedFolders(head: Head): boolean {
-  const stamps = head?.owner?.stamps ?? [];
+  const stamps = head.owner?.stamps ?? [];
   const failedCount = stamps.filter(({ isUnwritten }) => isUnwritten).length;
   return 2 * failedCount > stamps.length && (head.isClosed || failedCount === stamps.length);
 }

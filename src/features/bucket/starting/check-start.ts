@@ -4,7 +4,7 @@ import { partitionsText } from "../../../model/partitions-text.ts";
 import type { Platform } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { isTransient } from "../archive.ts";
-import { type Head } from "../format/head.ts";
+import type { Head } from "../format/head.ts";
 import type { Instant } from "../format/instant.ts";
 import type { Buckets, OwnBucket } from "../open-buckets.ts";
 import { patiently } from "./patiently.ts";
@@ -93,7 +93,7 @@ export class Outlived extends LatticeError {
 function isOutlived(head: Head, { genesis, folder }: NodeStart): boolean {
   if (genesis === undefined || folder === undefined) return false;
   if (genesis !== head.genesis) return genesis === head.outlived;
-  const listed = head?.owner?.stamps.find(({ node }) => node === folder.node);
+  const listed = head.owner?.stamps.find(({ node }) => node === folder.node);
   if (listed === undefined || !hasOutlivedFolders(head)) return false;
   // A folder that has been written or used since may be ahead of the bucket again.
   const past = { stamps: folder.stamps ?? [], previousBoot: folder.lives.at(-1) };
@@ -102,7 +102,7 @@ function isOutlived(head: Head, { genesis, folder }: NodeStart): boolean {
 
 /** Refuses the older folder of a lone node. Several nodes compare theirs later (`ownership.ts`). */
 function checkFolder({ archive, force }: OwnBucket, head: Head, { folder }: NodeStart): void {
-  const listed = head?.owner?.stamps ?? [];
+  const listed = head.owner?.stamps ?? [];
   if (force === true || folder?.members.length !== 0 || listed.length !== 1) return;
   const past = { stamps: folder.stamps ?? [], previousBoot: folder.lives.at(-1) };
   if (listed[0]!.node === folder.node && ageOf(past, listed[0]!) === "older")
@@ -188,7 +188,7 @@ export function checkHead(buckets: Buckets, head: Head, count: number | undefine
 
 /** @throws LatticeError `unauthenticated` if the head's cluster has secrets, and this node none of them */
 export function checkSecret({ own, fingerprints }: Buckets, head: Head): void {
-  const wanted = head?.owner?.fingerprints ?? [];
+  const wanted = head.owner?.fingerprints ?? [];
   if (wanted.length === 0 || own!.force === true) return;
   if (fingerprints.for(head).fingerprints.some((one) => wanted.includes(one))) return;
   const { url } = own!.archive;
