@@ -59,7 +59,7 @@ const timeAndChance = [
 
 exports.layers = {
   model: { imports: [], ...pure },
-  platform: { imports: ["model"], globals: timeAndChance, libraries: ["nanoid"] },
+  platform: { imports: ["model"], globals: timeAndChance, libraries: ["@exodus/bytes", "nanoid"] },
   "platform/node": {
     imports: [],
     globals: ["process", "Buffer"],
@@ -269,6 +269,7 @@ exports.layers = {
       "platform/node/heap-limit",
       "platform/node/processors",
       "platform/node/require-from",
+      "platform/node/text-file",
       "loader",
       "codec",
       "definition",
@@ -283,7 +284,7 @@ exports.layers = {
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
     // `net` only to pick free ports for the nodes of `dev`.
     builtins: ["*", "crypto", "net", "timers/promises"],
-    libraries: ["@next/env", "commander", "csv-parse", "dotenv", "esbuild"],
+    libraries: ["@exodus/bytes", "commander", "csv-parse", "dotenv", "esbuild"],
   },
   /** Runs in browsers, and knows a node only by HTTP. */
   console: {

@@ -3,7 +3,7 @@
  * There is no flag, because other users of the machine can read command lines.
  */
 import { nodeAuthorizationHeader, withLogin, withoutLogin } from "../model/address-login.ts";
-import { readTextFile } from "./text-file.ts";
+import { readTextFile } from "../platform/node/text-file.ts";
 import { UsageError } from "./usage-error.ts";
 
 /**

@@ -814,7 +814,7 @@ export const verbs: readonly Verb[] = [
       },
       {
         flags: "--encoding <name>",
-        says: "rows: an encoding such as windows-1252 (default: UTF-8 or UTF-16)",
+        says: "for a file without a byte-order mark, such as windows-1252 (default: UTF-8)",
       },
       {
         flags: "--yes",

@@ -28,7 +28,7 @@ export interface WebhookRequest {
   readonly query: URLSearchParams;
   /** The raw request body, at most 1 MiB. Compute signatures from these bytes. */
   readonly body: Uint8Array;
-  /** The body, read as UTF-8. */
+  /** The body, read as UTF-8 unless a byte-order mark says UTF-16. Invalid bytes become U+FFFD. */
   readonly text: string;
 }
 

@@ -1,7 +1,7 @@
 /** Helpers for reading HTTP request bodies, shared by all kinds of server. */
 import { LatticeError } from "../model/error.ts";
+import { decoderFor, textOf } from "../platform/text.ts";
 
-const decoder = new TextDecoder("utf-8", { fatal: true });
 /** How much of a body is decoded at a time to check it. */
 const checkedBytes = 64 * 1024;
 const byteOrderMark = [0xef, 0xbb, 0xbf];
@@ -9,11 +9,11 @@ const lineFeed = 0x0a;
 
 /**
  * Decodes a request body as text.
- * @throws LatticeError `invalid_argument` unless it is valid UTF-8
+ * @throws LatticeError `invalid_argument` unless it is valid UTF-8, or UTF-16 with a byte-order mark
  */
 export function bodyText(body: Uint8Array): string {
   try {
-    return decoder.decode(body);
+    return textOf(body);
   } catch (error) {
     throw notText(error);
   }
@@ -24,7 +24,8 @@ export function bodyText(body: Uint8Array): string {
  * @throws LatticeError `invalid_argument` unless the body is valid UTF-8
  */
 export function bodyLines(body: Uint8Array): Uint8Array[] {
-  const checker = new TextDecoder("utf-8", { fatal: true });
+  const checker = decoderFor(body);
+  if (checker.encoding !== "utf-8") throw notText();
   try {
     for (let at = 0; at < body.length; at += checkedBytes)
       checker.decode(body.subarray(at, at + checkedBytes), { stream: true });
@@ -40,7 +41,7 @@ export function bodyLines(body: Uint8Array): Uint8Array[] {
   return lines;
 }
 
-function notText(cause: unknown): LatticeError {
+function notText(cause?: unknown): LatticeError {
   return new LatticeError("invalid_argument", "the body is not UTF-8", { cause });
 }
 

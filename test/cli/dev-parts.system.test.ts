@@ -1,61 +1,15 @@
-/** What `dev` reads and prints, without its processes. */
+/** What `dev` prints, without its processes. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import { test } from "node:test";
-import fc from "fast-check";
 import { crdt, defineFunction, transaction } from "latticework";
 import { defineSink, defineSource, redisStream } from "latticework/connectors";
 import type { NodeStatus } from "latticework/node";
 import { addressesOf, asGiven } from "../../src/cli/addresses.ts";
 import { copiesMade } from "../../src/cli/dev/copies-made.ts";
-import { EnvFile } from "../../src/cli/dev/env-file.ts";
 import { exampleCall } from "../../src/cli/dev/example-call.ts";
 import { devLogger } from "../../src/cli/dev/dev-logger.ts";
 import { logText } from "../../src/cli/dev/log-text.ts";
 import { readableFields } from "../../src/platform/readable-fields.ts";
-
-test(".env is read in every encoding, and yields to .env.local and the environment", (t) => {
-  const folder = mkdtempSync(path.join(tmpdir(), "latticework-env-"));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const environment = { OWN: "shell" };
-  const file = new EnvFile(path.join(folder, ".env"), environment);
-  const text = `KEY="süß #1"\r\n# a comment\r\nOWN=file\r\nexport LAST=2\r\n`;
-  for (const each of [text, `\uFEFF${text}`]) {
-    const wide = Buffer.from(each, "utf16le");
-    for (const bytes of [Buffer.from(each), wide, Buffer.from(wide).swap16()]) {
-      writeFileSync(file.paths[0]!, bytes);
-      file.load();
-      assert.deepEqual(environment, { OWN: "shell", KEY: "süß #1", LAST: "2" });
-    }
-  }
-  writeFileSync(path.join(folder, ".env.local"), "OWN=local\nKEY=local");
-  file.load();
-  assert.deepEqual(environment, { OWN: "shell", KEY: "local", LAST: "2" });
-  writeFileSync(file.paths[1]!, "KEY=${LAST}/$KEY\\$a${NONE:-b}\nLAST=$OWN");
-  file.load();
-  assert.deepEqual(environment, { OWN: "shell", KEY: "shell/$ab", LAST: "shell" });
-  writeFileSync(
-    file.paths[1]!,
-    "  # note\nKEY=${NONE:-${OWN}}}\n  \njunk\n\tLAST=${OWN:-${A:-b}}${A:-",
-  );
-  file.load();
-  assert.deepEqual(environment, { OWN: "shell", KEY: "shell}", LAST: "shell${A:-" });
-  const anyText = fc.string({ unit: fc.constantFrom("$", "${", "OWN", "KEY", ":-", "}", "😀") });
-  for (const value of fc.sample(anyText, { seed: 1, numRuns: 100 })) {
-    writeFileSync(file.paths[1]!, `KEY=${value.replaceAll("$", "\\$")}\nOWN=${value}`);
-    file.load();
-    assert.deepEqual(environment, { OWN: "shell", KEY: value, LAST: "2" });
-  }
-  writeFileSync(file.paths[0]!, 'DIR="C:\\repo"\nA:B=1\n  # note\nLAST=3');
-  file.load();
-  const found = ["DIR", "A:B", "LAST"].map((name) => Reflect.get(environment, name) as unknown);
-  assert.deepEqual(found, ["C:\\repo", "1", "3"]);
-  for (const each of file.paths) rmSync(each);
-  file.load();
-  assert.deepEqual(environment, { OWN: "shell" });
-});
 
 test("an error is printed with the user's frames and its cause, and cannot steer the terminal", () => {
   const error = new TypeError("no \u001B[2Jtea", { cause: "empty" });
@@ -141,29 +95,4 @@ test("advice goes to dev, which prints it once, and not to each node's log", (t)
   const logger = devLogger({ level: "warn" }, ["7400"], (text) => advice.push(text));
   logger.warn("use watchReads", { advice: true });
   assert.deepEqual([advice, write.mock.callCount()], [["use watchReads"], 0]);
-});
-
-test("dev names the files and variables that Next.js reads otherwise, and no value", (t) => {
-  const folder = mkdtempSync(path.join(tmpdir(), "latticework-env-"));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const before = { ...process.env };
-  const file = new EnvFile(path.join(folder, ".env"), { SHELL_WINS: "shell" });
-  const differences = (files: Record<string, string>): string => {
-    for (const [name, text] of Object.entries(files)) writeFileSync(path.join(folder, name), text);
-    file.load();
-    return file.differencesFromNext().join("\n");
-  };
-  assert.equal(
-    differences({ ".env": "HOST=a\nSHELL_WINS=b", ".env.local": "URL=$SHELL_WINS/a" }),
-    "",
-  );
-  const told = differences({
-    ".env": "HOST=secret\nURL=x\nAPI=$HOST/api\nMODE=secret\nSHELL_WINS=$HOST",
-    ".env.development": "ADDED=secret",
-    ".env.development.local": "MODE=secret2",
-  });
-  assert.match(told, /ignores \.env\.development\.local, .*\n.*ignores \.env\.development, /);
-  assert.match(told, /would read ADDED, API, MODE otherwise/);
-  assert.doesNotMatch(told, /secret/);
-  assert.deepEqual({ ...process.env }, before);
 });

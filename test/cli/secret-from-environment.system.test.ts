@@ -6,6 +6,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { secretFromEnvironment } from "../../src/cli/start/secret-from-environment.ts";
 import { refuses } from "../support/refuses.ts";
+import { savedForms, utf16le } from "../support/saved-texts.ts";
 
 const [one, two] = ["1".repeat(43), "2".repeat(43)];
 
@@ -28,4 +29,19 @@ test("the environment has the secret, or names a file that holds it", async () =
     /must hold one secret/,
   );
   await rm(folder, { recursive: true });
+});
+
+test("a secret's file may have a byte-order mark, and bytes that are no text are refused", async (t) => {
+  const folder = await mkdtemp(path.join(tmpdir(), "secret-"));
+  t.after(() => rm(folder, { recursive: true }));
+  const file = path.join(folder, "secret");
+  const read = () => secretFromEnvironment({ LATTICEWORK_SECRET_FILE: file });
+  for (const bytes of savedForms(`é$${one}\r\n`)) {
+    await writeFile(file, bytes);
+    assert.equal(read(), `é$${one}`);
+  }
+  for (const bytes of [Buffer.from(`é${one}`, "latin1"), utf16le(one)]) {
+    await writeFile(file, bytes);
+    refuses(read, "invalid_argument", /secret cannot be read: .*save it as UTF-8/);
+  }
 });

@@ -172,6 +172,10 @@ test("wrong lines are told with their causes, and stop no others unless that is 
     [2, true],
   );
   assert.equal((await run(target, "import", "none.ndjson")).how, 2);
+  await writeFile(path.join(folder, "latin.ndjson"), lines[0]!.replace("ann", "zoë"), "latin1");
+  assert.match((await run(target, "import", "latin.ndjson")).stderr, /line 1 .*--encoding/);
+  assert.equal((await run(target, "import", "latin.ndjson", "--encoding", "latin1")).how, 0);
+  assert.deepEqual(await cartOf(target, "zoë").items(), { tea: 1 });
 });
 
 test("a backup founds a new cluster; one that is damaged changes nothing", async (t) => {

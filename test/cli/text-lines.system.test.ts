@@ -7,38 +7,23 @@ import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { linesOf } from "../../src/cli/state/text-lines.ts";
+import { savedForms, utf16be, utf16le } from "../support/saved-texts.ts";
 
 const folder = await mkdtemp(path.join(tmpdir(), "text-lines-"));
 after(() => rm(folder, { recursive: true }));
 let count = 0;
 
-async function read(bytes: Uint8Array): Promise<(string | undefined)[]> {
+async function read(bytes: Uint8Array, flags: { encoding?: string } = {}): Promise<string[]> {
   const file = path.join(folder, String((count += 1)));
   await writeFile(file, bytes);
-  const texts: (string | undefined)[] = [];
-  for await (const lines of linesOf(file)) {
+  const texts: string[] = [];
+  for await (const lines of linesOf(file, { flags })) {
     assert.equal(lines.first, texts.length + 1);
     texts.push(...lines.texts);
   }
   return texts;
 }
 
-function inUtf16(text: string, { isBig = false, hasMark = true } = {}): Uint8Array {
-  const bytes = Buffer.from(`${hasMark ? "\uFEFF" : ""}${text}`, "utf16le");
-  return isBig ? bytes.swap16() : bytes;
-}
-
-const forms: readonly ((text: string) => Uint8Array)[] = [
-  (text) => Buffer.from(text),
-  (text) => Buffer.from(`\uFEFF${text}`),
-  (text) => gzipSync(text),
-  (text) => inUtf16(text),
-  (text) => inUtf16(text, { isBig: true }),
-  (text) => inUtf16(text, { hasMark: false }),
-  (text) => inUtf16(text, { isBig: true, hasMark: false }),
-];
-
-/** As the lines of a file begin, so that UTF-16 without a mark can be told. */
 const line = fc
   .string({ unit: "grapheme", maxLength: 40 })
   .map((text) => `{"text":${JSON.stringify(text)}}`);
@@ -48,11 +33,12 @@ test("the same lines come out of every encoding, whatever ends them", async () =
     fc.asyncProperty(
       fc.array(line, { minLength: 1, maxLength: 20 }),
       fc.constantFrom("\n", "\r\n", "\r"),
-      fc.constantFrom(...forms),
+      fc.nat(3),
       fc.boolean(),
-      async (lines, end, form, isEnded) => {
-        const read1 = await read(form(lines.join(end) + (isEnded ? end : "")));
-        assert.deepEqual(read1, lines);
+      fc.boolean(),
+      async (lines, end, form, isPacked, isEnded) => {
+        const bytes = savedForms(lines.join(end) + (isEnded ? end : ""))[form]!;
+        assert.deepEqual(await read(isPacked ? gzipSync(bytes) : bytes), lines);
       },
     ),
     { numRuns: 200 },
@@ -70,13 +56,36 @@ test("lines keep their numbers over the pieces in which a file is read", async (
   assert.deepEqual(await read(Buffer.from(long.join("\r\n"))), long);
 });
 
-test("a line that is no text is named, and spoils no other", async () => {
-  const bytes = Buffer.concat([
-    Buffer.from('{"a":1}\n{"b":"'),
-    Buffer.from([0xe9]),
-    Buffer.from('"}\n{"c":1}\n'),
-  ]);
-  assert.deepEqual(await read(bytes), ['{"a":1}', undefined, '{"c":1}']);
+test("invalid bytes are reported with their line and with --encoding, which reads them", async () => {
+  const lines = [...Array.from({ length: 30_000 }, () => "a line of ASCII"), "Zoë", "the end"];
+  for (const end of ["\n", "\r\n", "\r"]) {
+    const bytes = Buffer.from(lines.join(end), "latin1");
+    await assert.rejects(read(bytes), /line 30001 .*--encoding/);
+    assert.deepEqual(await read(bytes, { encoding: "latin1" }), lines);
+  }
+  await assert.rejects(read(Buffer.from("a\nZoë").subarray(0, -1)), /line 2 .*--encoding/);
+  await assert.rejects(read(utf16le("\uFEFFa\nb\n\uD800c")), /line 3 .*--encoding/);
+  await assert.rejects(read(Buffer.of(0x82, 0x0a), { encoding: "sjis" }), /line 1 .*--encoding/);
+  await assert.rejects(read(Buffer.from("a"), { encoding: "ansi" }), /--encoding ansi is unknown/);
+});
+
+test("UTF-16 without a byte-order mark needs --encoding, also where it was appended", async () => {
+  for (const [encoding, bytes] of [
+    ["utf-16le", utf16le("a\r\nb")],
+    ["utf-16be", utf16be("a\r\nb")],
+  ] as const) {
+    await assert.rejects(read(bytes), /line 1 .*--encoding.*utf-16le/);
+    assert.deepEqual(await read(bytes, { encoding }), ["a", "b"]);
+  }
+  await assert.rejects(read(Buffer.concat([Buffer.from("a\n"), utf16le("b")])), /line 2 /);
+  assert.deepEqual(await read(Buffer.from("a\0"), { encoding: "utf-8" }), ["a\0"]);
+});
+
+test("a byte-order mark overrules --encoding, and a replacement character is data", async () => {
+  for (const bytes of savedForms("€\uFFFD").slice(1))
+    assert.deepEqual(await read(bytes, { encoding: "windows-1252" }), ["€\uFFFD"]);
+  assert.deepEqual(await read(Buffer.of(0x80), { encoding: "windows-1252" }), ["€"]);
+  assert.deepEqual(await read(Buffer.of(0x82, 0xa0), { encoding: "shift_jis" }), ["あ"]);
 });
 
 test("a file that does not exist, or is cut short, says so", async () => {

@@ -19,6 +19,7 @@ import {
 } from "../../src/entry/main.ts";
 import { startNode, type Logger } from "../../src/entry/node.ts";
 import { limits } from "../../src/model/limits.ts";
+import { savedForms } from "../support/saved-texts.ts";
 import { listen } from "./support/listen.ts";
 
 const order = defineFunction({
@@ -123,6 +124,7 @@ const shared = await start({
   dated: open((ctx) => ctx.get(order, "dated").paid(new Date() as never)),
   wordy: open(() => new Response("x".repeat(2 * limits.clientPayloadBytesMax))),
   target: open((_, { target }) => new Response(target)),
+  text: open((_, { text }) => Response.json(text)),
   plain: open(() => ({ status: 400 })),
   endless: open(() => new Promise(() => undefined), 20),
   vague: defineWebhook({ verify: () => "yes" as never, calls: [], handle: () => assert.fail() }),
@@ -358,4 +360,12 @@ test("a definition that cannot work is refused with the way out", async () => {
   await assert.rejects(startNode({ functions: { payments }, listen: { port: 0 } }), {
     message: /the webhook payments calls paid, late of a function that the node is started without/,
   });
+});
+
+test("a webhook accepts any bytes, and its text follows a byte-order mark", async () => {
+  const textOf = async (body: Uint8Array): Promise<unknown> =>
+    JSON.parse((await deliver(`${shared.origin}/webhooks/text`, body)).text);
+  assert.equal(await textOf(Uint8Array.of(0x61, 0xe9, 0)), "a\uFFFD\0");
+  assert.equal(await textOf(Uint8Array.of(0xff, 0xfe, 0x61)), "\uFFFD");
+  for (const body of savedForms("café")) assert.equal(await textOf(body), "café");
 });

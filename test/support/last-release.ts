@@ -41,7 +41,10 @@ function extractFiles(commit: string, paths: readonly string[], folder: string):
   rmSync(archive);
 }
 
-/** Resolves with the folder of the package. It is built once, and uses today's dependencies. */
+/**
+ * Resolves with the folder of the package. It is built once, and uses today's dependencies, so a
+ * package that only old releases import stays among the development dependencies.
+ */
 export async function buildRelease(commit: string): Promise<string> {
   const folder = path.join(repositoryRoot, ".cache", "packages", commit);
   await withLock(

@@ -1,10 +1,12 @@
-/** Reads `.env` and `.env.local` into `process.env`, and can read them again after a change. */
-import { dirname } from "node:path";
-import { parseEnv } from "node:util";
+/**
+ * Reads `.env` and `.env.local` into `process.env`, and can read them again after a change. A `$` is
+ * never expanded, because passwords and their hashes contain it.
+ */
+import { existsSync } from "node:fs";
+import { basename } from "node:path";
 import { parse } from "dotenv";
-import { readTextFile } from "../text-file.ts";
+import { readTextFile } from "../../platform/node/text-file.ts";
 import { UsageError } from "../usage-error.ts";
-import { differencesFromNext } from "./next-env.ts";
 
 /** The names of the variables that get their values from `.env.local`. */
 export interface LocalVariables {
@@ -31,14 +33,8 @@ export class EnvFile {
    * @throws UsageError if a file cannot be read
    */
   load(): LocalVariables {
-    const [sharedText = "", localText = ""] = this.paths.map((path) => this.#text(path));
-    // Projects rely on how Node.js reads `.env`, so `dotenv` only adds the variables that it loses.
-    const shared = { ...parse(sharedText), ...parseEnv(sharedText) };
-    const local = parse(localText);
+    const [shared = {}, local = {}] = this.paths.map((path) => parse(this.#text(path)));
     for (const name of this.#names) Reflect.deleteProperty(this.#environment, name);
-    const values = { ...shared, ...local, ...this.#environment };
-    for (const [name, text] of Object.entries(local))
-      local[name] = expanded(text, { ...values, [name]: undefined });
     const variables = Object.entries({ ...shared, ...local });
     const added = variables.filter(([name]) => this.#environment[name] === undefined);
     for (const [name, value] of added) this.#environment[name] = value;
@@ -52,11 +48,17 @@ export class EnvFile {
     };
   }
 
-  /** Names the files and variables that the last `load` has read otherwise than Next.js would. */
+  /**
+   * Names the files and variables that the last `load` has read otherwise than Next.js would. It
+   * never shows a value, since that may be a secret.
+   */
   differencesFromNext(): readonly string[] {
-    const variables = { ...this.#environment };
-    const given = Object.entries(variables).filter(([name]) => !this.#names.includes(name));
-    return differencesFromNext(dirname(this.paths[0]!), Object.fromEntries(given), variables);
+    const warnings = [`${this.paths[0]!}.development.local`, `${this.paths[0]!}.development`]
+      .filter((path) => existsSync(path))
+      .map((path) => `dev ignores ${basename(path)}, which Next.js reads`);
+    const names = this.#names.filter((name) => /\$\{?\w|\\\$/.test(this.#environment[name] ?? ""));
+    if (names.length === 0) return warnings;
+    return [...warnings, `dev does not expand $ in ${names.sort().join(", ")}, but Next.js would`];
   }
 
   #text(path: string): string {
@@ -69,24 +71,4 @@ export class EnvFile {
       throw new UsageError(`${path} cannot be read: ${message}`);
     }
   }
-}
-
-/** Replaces `$NAME`, `${NAME}`, `${NAME:-default}` and `\$`, as the frameworks do that share the file. */
-function expanded(text: string, values: NodeJS.ProcessEnv): string {
-  // Each default that has begun is kept here, with the text before it, until its brace closes.
-  const open: { before: string; token: string }[] = [];
-  const valueOf = (token: string): string => {
-    const { [/\w+/.exec(token)![0]]: value = "", ...others } = values;
-    return expanded(value, others);
-  };
-  let result = "";
-  for (const [token] of text.matchAll(/\\\$|\$\w+|\$\{\w+(?:\}|:-)|./gs)) {
-    const closed = token === "}" ? open.pop() : undefined;
-    if (closed !== undefined) result = closed.before + (valueOf(closed.token) || result);
-    else if (token.endsWith(":-")) {
-      open.push({ before: result, token });
-      result = "";
-    } else result += /^\$./.test(token) ? valueOf(token) : token.slice(-1);
-  }
-  return open.map(({ before, token }) => before + token).join("") + result;
 }

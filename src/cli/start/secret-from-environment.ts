@@ -4,7 +4,7 @@
  * first. `startNode` itself reads neither variable.
  */
 import { LatticeError } from "../../model/error.ts";
-import { readTextFile } from "../text-file.ts";
+import { readTextFile } from "../../platform/node/text-file.ts";
 
 type Secret = string | readonly [string, string];
 
@@ -23,7 +23,8 @@ export function secretFromEnvironment(
     return secretsIn(readTextFile(file), where);
   } catch (cause) {
     if (cause instanceof LatticeError) throw cause;
-    throw new LatticeError("invalid_argument", `${where} cannot be read`, { cause });
+    const message = `${where} cannot be read: ${(cause as Error).message}`;
+    throw new LatticeError("invalid_argument", message, { cause });
   }
 }
 

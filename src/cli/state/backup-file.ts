@@ -13,7 +13,7 @@ import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { storedFormats } from "../../model/version.ts";
-import { readTextFile } from "../text-file.ts";
+import { readTextFile } from "../../platform/node/text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 import type { LeftOut } from "./unfinished-keys.ts";

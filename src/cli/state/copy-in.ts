@@ -3,10 +3,10 @@ import { stat } from "node:fs/promises";
 import { Progress } from "../progress.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
-import { lineBytesMax, linesOf } from "./text-lines.ts";
+import { linesOf, type TextOptions } from "./text-lines.ts";
 import { LineWriter, type Line, type LineWriterOptions, type Remark } from "./write-lines.ts";
 
-export interface CopyingIn extends LineWriterOptions {
+export interface CopyingIn extends LineWriterOptions, Pick<TextOptions, "flags"> {
   /** The file to read, or "-" for standard input. */
   readonly path: string;
   /** How many bytes of the file to read. The default is all of them. */
@@ -63,15 +63,17 @@ function isToBeSent(line: ReadLine, { refused, warned, admits }: CopyingIn): boo
   return false;
 }
 
-async function* jsonLinesOf({ path, bytes, edit = cleaned }: CopyingIn): AsyncGenerator<Batch> {
+async function* jsonLinesOf({
+  path,
+  bytes,
+  flags,
+  edit = cleaned,
+}: CopyingIn): AsyncGenerator<Batch> {
   let [isChecked, hasFunctions] = [false, false];
-  for await (const { first, texts, bytesRead } of linesOf(path, bytes)) {
+  for await (const { first, texts, bytesRead } of linesOf(path, { bytesMax: bytes, flags })) {
     const lines = texts
-      .map((text, at): ReadLine => ({
-        number: first + at,
-        ...(text === undefined ? noText : { text: edit(text) }),
-      }))
-      .filter(({ text, problems }) => text !== "" || problems !== undefined);
+      .map((text, at): ReadLine => ({ number: first + at, text: edit(text) }))
+      .filter(({ text }) => text !== "");
     if (!isChecked) checkBeginning(path, lines);
     isChecked ||= lines.length > 0;
     hasFunctions ||= lines.some(({ text }) => /"function"\s*:/.test(text));
@@ -85,16 +87,6 @@ function rejectedIfRow(line: ReadLine): ReadLine {
     "the lines name no function: if they are a table's rows, add --function NAME --key COLUMN";
   return /^\[?\{\s*"/.test(line.text) ? { ...line, problems: [{ message }] } : line;
 }
-
-/** Stands for a line that `linesOf` could not decode. */
-export const noText = {
-  text: "",
-  problems: [
-    {
-      message: `not valid UTF-8: save the file as UTF-8, with lines of at most ${lineBytesMax / 2 ** 20} MiB`,
-    },
-  ],
-};
 
 /** Strips the brackets and commas of a JSON array that has one item per line. */
 function cleaned(text: string): string {

@@ -24,7 +24,6 @@ const rowsOnly = [
   "nullable",
   "apostrophes",
   "backslashes",
-  "encoding",
 ] as const;
 
 /** @throws UsageError */
@@ -56,6 +55,7 @@ export function wordsOf(flags: ImportFlags): readonly string[] {
   const names = [
     "function",
     ...rowsOnly,
+    "encoding",
     "fromVersion",
     "rejects",
     "strict",

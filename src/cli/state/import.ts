@@ -35,6 +35,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const { admits, refused, warned } = report;
   const copying = {
     path,
+    flags,
     terminal,
     cluster,
     page,

@@ -27,10 +27,12 @@ const examplesMax = 3;
 
 /** @throws UsageError if the export is not whole, or the operator does not confirm */
 export async function prune(
-  { path, dryRun, yes }: ImportFlags,
+  { path, dryRun, yes, encoding }: ImportFlags,
   cluster: Cluster,
   terminal: Terminal,
 ): Promise<Pruned> {
+  if (encoding !== undefined)
+    throw new UsageError("--prune needs an unchanged export, which is UTF-8: leave out --encoding");
   await checkWhole(path);
   const { time } = await cluster.next().send<Answer>("import?dry-run", "");
   const names = await keysLacking(path, cluster, terminal);
@@ -63,7 +65,7 @@ async function keysLacking(
   const sets = Array.from({ length: 64 }, () => new Set<EntityName>());
   const setOf = (name: EntityName) => sets[name.charCodeAt(name.length - 1) % sets.length]!;
   for await (const { texts } of linesOf(path))
-    for (const name of texts.map((text) => nameIn(text!))) setOf(name).add(name);
+    for (const name of texts.map(nameIn)) setOf(name).add(name);
   const lacking: EntityName[] = [];
   const write = (lines: Buffer): Promise<void> => {
     for (const name of lines.toString().split("\n").slice(0, -1).map(nameIn))

@@ -78,8 +78,8 @@ class Passes {
   async #findFirstActive(): Promise<{ line: Line; hasBegun: boolean } | undefined> {
     if (this.#plan.firstActive === undefined) return undefined;
     const { file, manifest } = this.#restoring.backup;
-    for await (const { first, texts } of linesOf(file, manifest.bytes)) {
-      for (const [at, text = ""] of texts.entries()) {
+    for await (const { first, texts } of linesOf(file, { bytesMax: manifest.bytes })) {
+      for (const [at, text] of texts.entries()) {
         if (!isActive(text)) continue;
         const line = { number: first + at, text: this.#plan.trimmed(text) };
         const { same } = await this.#writeOne("ask", line);
@@ -131,8 +131,8 @@ class Passes {
 
 async function planOf({ file, manifest }: Backup): Promise<RestorePlan> {
   const plan = new RestorePlan();
-  for await (const { first, texts } of linesOf(file, manifest.bytes)) {
-    for (const [at, text = ""] of texts.entries()) plan.note(first + at, text);
+  for await (const { first, texts } of linesOf(file, { bytesMax: manifest.bytes })) {
+    for (const [at, text] of texts.entries()) plan.note(first + at, text);
   }
   return plan;
 }

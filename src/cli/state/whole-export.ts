@@ -48,6 +48,6 @@ export async function checkWhole(path: string): Promise<void> {
 
 async function hashOf(path: string): Promise<string> {
   const hash = createHash("sha256");
-  for await (const bytes of openText(path, {}).chunks) hash.update(bytes);
+  for await (const text of openText(path, {}).chunks) hash.update(text);
   return hash.digest("hex");
 }

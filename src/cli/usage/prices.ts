@@ -1,6 +1,6 @@
 /** Reads the price list for `latticework usage`. Nodes know nothing about prices. */
 import { checkOptions } from "../../definition/checks/options.ts";
-import { readTextFile } from "../text-file.ts";
+import { readTextFile } from "../../platform/node/text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Amounts } from "./ledger.ts";
 

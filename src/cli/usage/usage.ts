@@ -70,9 +70,10 @@ async function read(files: readonly string[], ledger: Ledger, terminal: Terminal
   let count = 0;
   for (const file of files) {
     terminal.progress(`reading ${file} …`);
-    for await (const { first, texts } of linesOf(file)) {
+    // A crash may cut a line in the middle of a character, which must cost only that line.
+    for await (const { first, texts } of linesOf(file, { isLenient: true })) {
       for (const [at, text] of texts.entries()) {
-        if (text?.trim() === "" || ledger.add(text ?? "") || ++count > problemsShown) continue;
+        if (text.trim() === "" || ledger.add(text) || ++count > problemsShown) continue;
         terminal.comment(
           `${terminal.paint("red", "✖")} ${file}, line ${first + at}: no usage event`,
         );

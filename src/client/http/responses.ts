@@ -1,9 +1,9 @@
 /** Tells from what `fetch` returns or throws whether a call may have run, and whether to try again. */
 import { decodeBase64 } from "../../codec/base64.ts";
+import { concatBytes } from "../../codec/concat-bytes.ts";
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { errorCodes, LatticeError, type ErrorCode } from "../../model/error.ts";
 import { shortened } from "../../model/shown.ts";
-import { joined } from "../../transport/http-body.ts";
 import { httpCallType, slowAnswerType, type HttpOutcome } from "../../wire/http-call.ts";
 import { isUnsent, type FetchFailure } from "./unsent.ts";
 
@@ -88,7 +88,7 @@ async function bodyOf(response: Response, onPart: (part: Uint8Array) => void): P
     parts.push(part.value);
     onPart(part.value);
   }
-  return joined(parts);
+  return concatBytes(parts);
 }
 
 /** Reads a node's problem details. Except for defects, they come before the call has begun. */

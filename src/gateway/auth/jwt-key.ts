@@ -2,6 +2,7 @@
 import { invalid } from "../../definition/checks/options.ts";
 import { isBytes, plainBytes } from "../../model/value-check.ts";
 import { publicKeyOf } from "../../platform/node/public-key.ts";
+import { textOf } from "../../platform/text.ts";
 
 /**
  * The key for verifying JWTs: the URL of a key set (JWKS), a key object, or the bytes of a shared
@@ -26,7 +27,7 @@ export function checkJwtKey(key: unknown): JwtKey {
   if (typeof key === "string") return keyOfText(key);
   if (isBytes(key)) {
     // As a secret, a public key would let everybody who has it sign tokens.
-    const text = new TextDecoder().decode(key);
+    const text = textOf(key, { isLenient: true });
     return text.includes(pemMark) ? keyOfPem(text) : plainBytes(key);
   }
   if (isSecretObject(key)) return plainBytes(key.export());

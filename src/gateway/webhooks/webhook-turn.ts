@@ -8,6 +8,7 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { shown } from "../../model/shown.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { textOf } from "../../platform/text.ts";
 import { TurnContext } from "../../runtime/context/turn-context.ts";
 import { RefusalLog } from "../../runtime/links/refusal-log.ts";
 import type { TurnOperation } from "../../runtime/operations.ts";
@@ -27,7 +28,6 @@ export interface Delivery extends Pick<ReceivedWebhookRequest, "method" | "targe
   readonly body: Uint8Array;
 }
 
-const decoder = new TextDecoder();
 /**
  * Headers that are dropped from the `Response` that a webhook returns. If the webhook got it from
  * `fetch`, they describe the upstream transfer and would be wrong for this node's response.
@@ -91,7 +91,7 @@ function requestOf({ method, target, headers, query, body }: Delivery): Received
     query: new URLSearchParams(query),
     // The libraries of several providers refuse a plain Uint8Array.
     body: Buffer.from(body),
-    text: decoder.decode(body),
+    text: textOf(body, { isLenient: true }),
   };
 }
 

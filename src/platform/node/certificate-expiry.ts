@@ -12,7 +12,9 @@ export interface CertificateExpiry {
 /** Finds the certificate that expires first among all those in a PEM text. */
 export function firstToExpireIn(pem: string): CertificateExpiry | undefined {
   // As for OpenSSL, a block begins at the start of a line, so one that is commented out does not count.
-  const blocks = pem.match(/^-----BEGIN [\w ]*CERTIFICATE-----.*?-----END [\w ]*-----/gms) ?? [];
+  // A byte-order mark may precede it, in a text that the user has read or in files that were joined.
+  const blocks =
+    pem.match(/(?<=^\uFEFF?)-----BEGIN [\w ]*CERTIFICATE-----.*?-----END [\w ]*-----/gms) ?? [];
   return blocks.flatMap(expiryOf).sort((a, b) => a.expiresAt - b.expiresAt)[0];
 }
 

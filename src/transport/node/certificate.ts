@@ -3,10 +3,10 @@
  * periodically, so that a renewed certificate is used without a restart. If the new one is
  * unusable, that is logged and the current one stays.
  */
-import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { LatticeError } from "../../model/error.ts";
 import { firstToExpireIn, type CertificateExpiry } from "../../platform/node/certificate-expiry.ts";
+import { readTextFile } from "../../platform/node/text-file.ts";
 import type { Logger, Platform, Timer, Timers } from "../../platform/platform.ts";
 
 /** A TLS key and certificate, each as PEM text or the path of a PEM file. */
@@ -116,7 +116,13 @@ export class Certificate {
  * cheap.
  */
 function textOf(source: string): string {
-  return isPem(source) ? source : readFileSync(source, "utf8");
+  if (isPem(source)) return source;
+  try {
+    // PEM is ASCII, and the remarks around its blocks may be in any encoding.
+    return readTextFile(source, { isLenient: true });
+  } catch (cause) {
+    throw new Error(`${source} cannot be read: ${messageOf(cause)}`, { cause });
+  }
 }
 
 function isPem(text: string): boolean {

@@ -47,13 +47,16 @@ test("files from databases are read alike, however they were saved again", async
     gzipSync(text),
     `\uFEFF${text}`,
     Buffer.from(`\uFEFF${text}`, "utf16le"),
-    Buffer.from(text, "utf16le").swap16(),
+    Buffer.from(`\uFEFF${text}`, "utf16le").swap16(),
     `sep=,\r\nOur 5" users; all\r\n\r\n${text}\n,,,,,\n`,
     text.replace("id,first_name", "ID,First Name"),
   ];
   for (const variant of variants) assert.deepEqual(await read(variant), users);
   const flags = { encoding: "windows-1252", null: "NULL" };
   assert.deepEqual(await read(sample("postgres-1252.csv"), flags), users);
+  await assert.rejects(read(sample("postgres-1252.csv")), /line 2 .*--encoding/);
+  await assert.rejects(read(sample("postgres-1252.csv"), { encoding: "utf-8" }), /--encoding/);
+  await assert.rejects(read(Buffer.from("PGDMP\x01\x0e\0\xff", "latin1")), /pg_dump/);
 });
 
 test("what can be read in two ways is refused with its place, and a flag resolves it", async () => {
@@ -66,7 +69,6 @@ test("what can be read in two ways is refused with its place, and a flag resolve
     ["zip", "NULL", { null: "" }, "NULL"],
     ["zip", `"'007"`, { apostrophes: "remove" }, "007"],
     ["zip", `"'90s"`, { apostrophes: "keep" }, "'90s"],
-    ["zip", "é", { encoding: "latin1" }, "é"],
     ["extra", "007", { column: ["extra=text"] }, "007"],
   ] as const;
   for (const [name, cell, flags, value] of cases) {

@@ -67,15 +67,15 @@ test("a bad row is named, and takes no good row with it in silence", async () =>
     ['{"id":1,"n":"NaN"}', /not a number/],
     ['{"id":null,"n":1}', /key is missing/],
     ['{"id":1,"x":"cut', /not a JSON object/],
-    ['{"id":1,"x":"é"}', /not valid UTF-8/],
     ["SET", /not a JSON object/],
   ] as const;
   const good = '{"id":9,"n":9}';
   for (const [line, problem] of cases) {
-    const [bad, ...rest] = await read(Buffer.from(`${line}\n${good}`, "latin1"));
+    const [bad, ...rest] = await read(`${line}\n${good}`);
     assert.match(bad as string, problem);
     assert.deepEqual(rest, [user("9", { n: 9 })]);
   }
+  await assert.rejects(read(Buffer.from('{"id":1,"x":"é"}', "latin1")), /line 1 .*--encoding/);
   const [long] = await read('{"id":1,"n":9007199254740993}', { column: ["n=number"] });
   assert.match(long as string, /would become/);
   assert.match((await read(`${good}\n{"id":1,\n${good}`))[1] as string, /^line 2: .* line 3/);

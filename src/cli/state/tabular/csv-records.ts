@@ -2,7 +2,7 @@
 import { Parser, type Options } from "csv-parse";
 import { parse } from "csv-parse/sync";
 import { UsageError } from "../../usage-error.ts";
-import type { HeadedText } from "../text-lines.ts";
+import { lineEnds, type HeadedText } from "../text-lines.ts";
 
 export interface Header {
   readonly line: number;
@@ -30,22 +30,18 @@ const recordBytesMax = 16 * 1024 * 1024;
 const batchSize = 1_000;
 /** A batch also ends once its records have this many characters. */
 const batchLength = 64 * 1024;
-const lineEnds = /\r\n|\n|\r/g;
 
 /** Reads up to the header, which is the first of the early lines with the most expected names. */
 export async function openRecords(
   { head, rest }: HeadedText,
   isExpected: (name: string) => boolean,
 ): Promise<{ header: Header; batches: AsyncGenerator<readonly CsvRecord[]> }> {
-  const header = headerIn(
-    new TextDecoder().decode(head).split(lineEnds, headerLineMax),
-    isExpected,
-  );
+  const header = headerIn(head.split(lineEnds, headerLineMax), isExpected);
   if (header === undefined)
     throw new UsageError("the file is empty: it has neither a header nor rows");
-  const end = [...head.toString("latin1").matchAll(lineEnds)][header.line - 1];
-  async function* body(): AsyncGenerator<Buffer> {
-    if (end !== undefined) yield head.subarray(end.index + end[0].length);
+  const end = [...head.matchAll(lineEnds)][header.line - 1];
+  async function* body(): AsyncGenerator<string> {
+    if (end !== undefined) yield head.slice(end.index + end[0].length);
     yield* rest;
   }
   return { header, batches: recordsIn(body(), header) };
@@ -82,7 +78,7 @@ function namesIn(line: string, delimiter: string): readonly string[] {
 
 /** @throws UsageError at a misplaced quote, after which no record can be trusted */
 async function* recordsIn(
-  body: AsyncIterable<Buffer>,
+  body: AsyncIterable<string>,
   header: Header,
 ): AsyncGenerator<readonly CsvRecord[]> {
   const records: CsvRecord[] = [];
@@ -102,9 +98,9 @@ async function* recordsIn(
   });
   // Errors arrive through the callbacks of `write` and `end`.
   parser.on("error", () => undefined);
-  const feed = async (bytes?: Buffer): Promise<void> => {
+  const feed = async (chunk?: string): Promise<void> => {
     const error = await new Promise<unknown>((resolve) =>
-      bytes === undefined ? parser.end(resolve) : parser.write(bytes, resolve),
+      chunk === undefined ? parser.end(resolve) : parser.write(chunk, resolve),
     );
     if (!(error instanceof Error)) return;
     throw new UsageError(
@@ -113,8 +109,8 @@ async function* recordsIn(
         (header.delimiter === "\t" ? ", as PostgreSQL's COPY does with (FORMAT csv, HEADER)" : ""),
     );
   };
-  for await (const bytes of body) {
-    await feed(bytes);
+  for await (const chunk of body) {
+    await feed(chunk);
     while (records.length >= batchSize) yield records.splice(0, batchSize);
     if (records.reduce((sum, { text }) => sum + text.length, 0) > batchLength)
       yield records.splice(0);

@@ -1,7 +1,6 @@
 /** Reads the rows of a CSV file, and guards against what spreadsheets and databases do to its cells. */
 import type { FieldTypes } from "../../../views/field-types.ts";
 import { unescaped } from "../../csv.ts";
-import { UsageError } from "../../usage-error.ts";
 import type { Batch, ReadLine } from "../copy-in.ts";
 import type { HeadedText } from "../text-lines.ts";
 import { CellError } from "./cell-remarks.ts";
@@ -12,8 +11,6 @@ import { DecimalMarks } from "./decimal-marks.ts";
 import { onceSettled, type Rows } from "./once-settled.ts";
 import { rejected, RowConverter } from "./row-converter.ts";
 import type { RowFlags } from "./row-flags.ts";
-
-const encodingAdvice = "save the file as CSV in UTF-8, or add --encoding, such as windows-1252";
 
 /**
  * Reads a CSV file up to its header, and checks that.
@@ -31,8 +28,6 @@ export async function openCsvRows(
     file,
     (name) => fieldsFor(name, expected, types.paths).length > 0,
   );
-  if (isUndecoded(header.text, flags))
-    throw new UsageError(`the text is not UTF-8: ${encodingAdvice}`);
   const columns = columnsOf(header, types, flags);
   const converter = new RowConverter(columns, types, flags.function);
   const marks = new DecimalMarks(flags.decimal === undefined ? columns : [], header, tell);
@@ -66,7 +61,6 @@ function lineOf(record: CsvRecord, { header, converter, marks, flags }: Layout):
   return converter.lineOf(record, (at, type, options) => {
     const [cell, column] = [withoutEscapes(cells[at]!, flags), columns[at]!];
     const { text } = cell;
-    if (isUndecoded(text, flags)) throw new CellError(text, "is not UTF-8", encodingAdvice);
     if (cell === cells[at]) checkUnedited(text, column);
     if (header.delimiter === "\t" && column.stated === undefined && /\\[\\nrt]/.test(text))
       options.warn?.({ text, ...escapedByCopy });
@@ -81,10 +75,6 @@ const escapedByCopy = {
   finding: "keeps its backslashes",
   advice: "if PostgreSQL's COPY wrote the file, write it again with (FORMAT csv, HEADER)",
 };
-
-function isUndecoded(text: string, { encoding }: RowFlags): boolean {
-  return encoding === undefined && text.includes("\uFFFD");
-}
 
 /** Returns the cell itself unless it is escaped. Quotes are no clue, because spreadsheets drop them. */
 function withoutEscapes(cell: Cell, { apostrophes }: RowFlags): Cell {

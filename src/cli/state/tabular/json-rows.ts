@@ -2,7 +2,7 @@
 import { quote } from "../../../definition/checks/known-names.ts";
 import type { FieldTypes } from "../../../views/field-types.ts";
 import { UsageError } from "../../usage-error.ts";
-import { noText, type Batch, type ReadLine } from "../copy-in.ts";
+import type { Batch, ReadLine } from "../copy-in.ts";
 import { linesIn, type HeadedText } from "../text-lines.ts";
 import { Backslashes, jsonReadingsOf } from "./backslashes.ts";
 import { columnsOf } from "./columns.ts";
@@ -16,12 +16,10 @@ import type { RowFlags } from "./row-flags.ts";
 const firstRowsLength = 256 * 1024;
 /** Keeps a brace that is never closed from filling the memory. */
 const openRowLengthMax = 16 * 1024 * 1024;
-/** Takes the place of a line that could not be decoded. No JSON contains this character. */
-const undecoded = "\0";
 
 /** Whether an object begins in the first lines of a file. Above it, `psql` may have printed a heading. */
-export function beginsWithJson(head: Buffer): boolean {
-  return /^(?:[^"\r\n]*\r?\n){0,5}[\s[]*\{\s*"[^"\r\n]+"\s*:/.test(new TextDecoder().decode(head));
+export function beginsWithJson(head: string): boolean {
+  return /^(?:[^"\r\n]*\r?\n){0,5}[\s[]*\{\s*"[^"\r\n]+"\s*:/.test(head);
 }
 
 /**
@@ -65,7 +63,7 @@ async function* rowsIn(file: HeadedText): AsyncGenerator<Rows<Row>> {
   let depth = 0;
   for await (const { first, texts, bytesRead } of linesIn(file)) {
     const rows: Row[] = [];
-    for (const [at, text = undecoded] of texts.entries()) {
+    for (const [at, text] of texts.entries()) {
       if (open !== undefined) {
         open.text += `\n${text}`;
         depth += openedCountIn(text);
@@ -108,9 +106,7 @@ function headerOf(rows: readonly Row[]): { line: number; names: readonly string[
     for (const [name] of membersOf(json) ?? []) names.add(name);
   }
   const line = rows[0]?.line ?? 1;
-  const problem =
-    rows[0]?.text.includes(undecoded) === true ? noText.problems[0]!.message : noObject;
-  if (names.size === 0) throw new UsageError(`line ${line}: ${problem}`);
+  if (names.size === 0) throw new UsageError(`line ${line}: ${noObject}`);
   return { line, names: [...names] };
 }
 
@@ -135,7 +131,6 @@ interface Layout {
 }
 
 function lineOf(row: Row, { converter, names, backslashes, flags }: Layout): ReadLine {
-  if (row.text.includes(undecoded)) return { number: row.line, ...noText };
   const [json, other] = backslashes.meaningsOf(row.text);
   if (other !== undefined)
     return rejected(row, {

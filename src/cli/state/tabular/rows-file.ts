@@ -33,11 +33,7 @@ export async function openRows(
   tell: (note: string) => void,
 ): Promise<RowsFile> {
   checkChoices(flags);
-  const file = await readHead(openText(path, { encoding: flags.encoding }));
-  if (/^(?:PGDMP|--\r?\n-- PostgreSQL database dump)/.test(file.head.toString("latin1", 0, 64)))
-    throw new UsageError(
-      `this is the output of pg_dump: dump each table with psql -c "COPY TABLE TO STDOUT (FORMAT csv, HEADER)" instead`,
-    );
+  const file = await readHead(openText(path, { flags }));
   const isJson = beginsWithJson(file.head);
   const others = isJson ? (["null", "apostrophes"] as const) : (["backslashes"] as const);
   const stray = others.find((name) => flags[name] !== undefined);
