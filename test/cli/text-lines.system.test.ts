@@ -74,7 +74,7 @@ test("UTF-16 without a byte-order mark needs --encoding, also where it was appen
     ["utf-16le", utf16le("a\r\nb")],
     ["utf-16be", utf16be("a\r\nb")],
   ] as const) {
-    await assert.rejects(read(bytes), /line 1 .*--encoding.*utf-16le/);
+    await assert.rejects(read(bytes), /line 1 has a zero byte.*--encoding utf-16le/);
     assert.deepEqual(await read(bytes, { encoding }), ["a", "b"]);
   }
   await assert.rejects(read(Buffer.concat([Buffer.from("a\n"), utf16le("b")])), /line 2 /);

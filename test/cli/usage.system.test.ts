@@ -63,7 +63,7 @@ test("a month is chosen by its name, as a table or as CSV", async () => {
 });
 
 test("half a line costs only itself, and is reported", async () => {
-  const file = write("torn.ndjson", text.slice(0, 100));
+  const file = write("torn.ndjson", Buffer.from(`${text.slice(0, 100)}é`).subarray(0, -1));
   await (
     await usageFile(path.join(cwd, file))
   )([event]);

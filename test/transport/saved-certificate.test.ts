@@ -30,4 +30,6 @@ test("a byte-order mark hides no certificate's expiry", requires("openssl"), asy
   assert.equal(firstOf(files.cert), "CN=leaf");
   writeFileSync(files.cert, utf16le(leaf));
   refuses(() => firstOf(files.cert), "invalid_argument", /leaf\.crt .*save it as UTF-8/);
+  writeFileSync(files.cert, "");
+  refuses(() => firstOf(files.cert), "invalid_argument", /leaf\.crt is empty/);
 });

@@ -160,27 +160,24 @@ async function* decoded(
   decoder: ReturnType<typeof decoderFor>,
   flags: TextOptions["flags"],
 ): AsyncGenerator<string> {
-  // UTF-16 without a byte-order mark passes for UTF-8 that is full of zeros.
-  const refusesZeros = flags !== undefined && flags.encoding === undefined;
+  const way = flags ? ", or name its encoding with --encoding, such as windows-1252" : "";
   let line = 1;
   let endsInReturn = false;
   const decode = (bytes?: Buffer): string => {
-    let cause: unknown;
+    let text: string;
     try {
-      const text = decoder.decode(bytes, { stream: bytes !== undefined });
-      if (!(refusesZeros && text.includes("\0"))) {
-        line += (text.match(lineEnds)?.length ?? 0) - Number(endsInReturn && text.startsWith("\n"));
-        if (text !== "") endsInReturn = text.endsWith("\r");
-        return text;
-      }
-    } catch (error) {
-      cause = error;
+      text = decoder.decode(bytes, { stream: bytes !== undefined });
+    } catch (cause) {
+      const problem = `line ${line} has bytes that are not ${decoder.encoding.toUpperCase()}`;
+      throw new Error(`${problem}; save the file as UTF-8${way}`, { cause });
     }
-    const problem = `line ${line} has bytes that are not ${decoder.encoding.toUpperCase()} text`;
-    const way = flags
-      ? ", or name its encoding with --encoding, such as windows-1252 or utf-16le"
-      : "";
-    throw new Error(`${problem}; save the file as UTF-8${way}`, { cause });
+    if (flags !== undefined && flags.encoding === undefined && text.includes("\0"))
+      throw new Error(
+        `line ${line} has a zero byte, as UTF-16 without a byte-order mark does; add --encoding utf-16le or utf-16be, or --encoding utf-8 to keep the byte`,
+      );
+    line += (text.match(lineEnds)?.length ?? 0) - Number(endsInReturn && text.startsWith("\n"));
+    if (text !== "") endsInReturn = text.endsWith("\r");
+    return text;
   };
   for await (const bytes of source) yield linewise(bytes, decoder.encoding).map(decode).join("");
   yield decode();

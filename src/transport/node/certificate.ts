@@ -117,12 +117,16 @@ export class Certificate {
  */
 function textOf(source: string): string {
   if (isPem(source)) return source;
+  let text: string;
   try {
     // PEM is ASCII, and the remarks around its blocks may be in any encoding.
-    return readTextFile(source, { isLenient: true });
+    text = readTextFile(source, { isLenient: true });
   } catch (cause) {
     throw new Error(`${source} cannot be read: ${messageOf(cause)}`, { cause });
   }
+  // TLS would accept an empty file, and then fail every handshake.
+  if (text === "") throw new Error(`${source} is empty`);
+  return text;
 }
 
 function isPem(text: string): boolean {
