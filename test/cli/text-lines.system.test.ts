@@ -34,9 +34,8 @@ test("the same lines come out of every encoding, whatever ends them", async () =
       fc.array(line, { minLength: 1, maxLength: 20 }),
       fc.constantFrom("\n", "\r\n", "\r"),
       fc.nat(3),
-      fc.boolean(),
-      fc.boolean(),
-      async (lines, end, form, isPacked, isEnded) => {
+      fc.record({ isPacked: fc.boolean(), isEnded: fc.boolean() }),
+      async (lines, end, form, { isPacked, isEnded }) => {
         const bytes = savedForms(lines.join(end) + (isEnded ? end : ""))[form]!;
         assert.deepEqual(await read(isPacked ? gzipSync(bytes) : bytes), lines);
       },
