@@ -7,7 +7,7 @@ import { requireFrom } from "../platform/node/require-from.ts";
 import { attempt, compileError, projectOptions } from "./esbuild-options.ts";
 import { esbuild } from "./load-esbuild.ts";
 import { mappedPaths, type ProjectConfigs } from "./project-configs.ts";
-import { isOwn, isPath, manifestOf, needsCompiler } from "./project-files.ts";
+import { isOwn, isPath, manifestOf, manifestTextOf, needsCompiler } from "./project-files.ts";
 
 export type ImportKind = "import" | "require";
 
@@ -16,11 +16,6 @@ export interface Resolution {
   readonly file: string | undefined;
   /** The file that esbuild's bundler finds by itself. */
   readonly bundled: string | undefined;
-  /**
-   * Whether `paths` hide an installed package. `deploy` then takes the bundler's file and the other
-   * commands the package, because released projects rely on both.
-   */
-  readonly isHidden: boolean;
 }
 
 type FindOptions = Pick<Esbuild.BuildOptions, "tsconfigRaw" | "resolveExtensions" | "conditions">;
@@ -43,7 +38,10 @@ export class ProjectResolver {
     this.#warn = warn;
   }
 
-  /** Resolves imports of one file, in their order. */
+  /**
+   * Resolves imports of one file, in their order.
+   * @throws Error if an import names both an alias and an installed package
+   */
   resolve(ids: readonly string[], importer: string, kind: ImportKind): readonly Resolution[] {
     const find = (some: readonly string[], options: FindOptions): Found =>
       this.#find(some, importer, kind, options);
@@ -65,9 +63,13 @@ export class ProjectResolver {
         [...find(completionsOf(id), unmapped).values()].find(Boolean);
       const source = sourceOf(found, id, importer, [aliased, custom.get(id)]);
       const file = found && this.#choose(found, source, importer);
-      const isHidden = file !== undefined && file === installed && !source && bundled !== file;
-      if (isHidden) this.#warn(hiddenWarning(id, bundled!));
-      return { file, bundled, isHidden };
+      // `tsc` and bundlers would take the alias, and Node.js the package.
+      if (installed !== undefined && homeOf(installed) !== homeOf(bundled!))
+        throw new Error(
+          `${importer}: "${id}" is an installed package, but ${projects[0]!.path} maps it to ${bundled!}: ` +
+            "rename the alias, or import that file by its path",
+        );
+      return { file, bundled };
     });
   }
 
@@ -127,7 +129,7 @@ function sourceOf(
 ): string | undefined {
   if (found === undefined || !isOwn(found) || !needsCompiler(importer)) return undefined;
   const inWorkspace = others.find(
-    (other) => other !== undefined && other !== found && manifestOf(other) === manifestOf(found),
+    (other) => other !== undefined && other !== found && homeOf(other) === homeOf(found),
   );
   if (inWorkspace !== undefined || !/\.[cm]?js$/.test(id)) return inWorkspace;
   const beside = ["ts", "tsx"].map((end) => found.replace(/js$/, end));
@@ -196,6 +198,13 @@ function askBundler(
   );
 }
 
-function hiddenWarning(id: string, bundled: string): string {
-  return `"${id}" is bundled from ${bundled}, but dev and start load the installed package: rename one of them`;
+/** What all files of one package have in common, be it installed or the user's. */
+function homeOf(file: string): string | undefined {
+  if (!isOwn(file)) return /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(file)?.[0];
+  const manifest = manifestOf(file);
+  // A folder of builds may have a `package.json` that only declares their format.
+  const isHome = manifest === undefined || /"(?:name|main|exports)"/.test(manifestTextOf(file));
+  return isHome || path.dirname(manifest) === path.parse(file).root
+    ? manifest
+    : homeOf(path.dirname(manifest));
 }

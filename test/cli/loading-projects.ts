@@ -121,6 +121,25 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     ["rates", "app"],
   ],
+  "an alias with the name of an installed package": [
+    {
+      ...sources,
+      "main.ts": `export { default as functions } from "both";`,
+      "tsconfig.json": paths,
+    },
+    /"both" is an installed package, but .*tsconfig\.json maps it to .*a\.ts: rename the alias/,
+  ],
+  "paths that lead into the installed package itself": [
+    {
+      "main.ts": `import kind from "dual"; export const functions = [kind];`,
+      "node_modules/dual/package.json": `{ "main": "./old/main.js", "exports": "./main.mjs" }`,
+      "node_modules/dual/old/package.json": "{}",
+      "node_modules/dual/old/main.js": `module.exports = "main";`,
+      "node_modules/dual/main.mjs": `export default "exports";`,
+      ...config({ paths: { "*": ["./node_modules/*"] } }),
+    },
+    ["exports"],
+  ],
   "a base configuration that is not installed": [
     {
       "main.ts": cents,
@@ -390,6 +409,16 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     {
       "main.ts": rate,
       ...workspace({ exports: "./source.js" }),
+      ...config({ paths: { rates: ["./rates/source.ts"] } }),
+    },
+    [19],
+  ],
+  "such a package whose build has a package.json of its own": [
+    {
+      "main.ts": rate,
+      ...workspace({ exports: "./dist/rate.js" }),
+      "rates/dist/package.json": esm["package.json"],
+      "rates/dist/rate.js": "export const rate = 16;",
       ...config({ paths: { rates: ["./rates/source.ts"] } }),
     },
     [19],

@@ -229,23 +229,6 @@ test("dev and deploy warn where a build runs instead of its source, or Node.js w
   assert.deepEqual(ofBundle, ofLoad);
 });
 
-test("where paths hide a package, each command loads what 0.4.0 did, and says so", async () => {
-  const file = project({
-    ...sources,
-    "main.ts": `import both from "both"; export const functions = [both];`,
-    "lib/a.ts": `export default "mapped";`,
-    "tsconfig.json": paths,
-  });
-  const loaded = [await ways.start([file]), await ways.deploy([file])].flat();
-  assert.deepEqual(loaded, [{ value: ["installed"] }, { value: ["mapped"] }]);
-  const warnings: string[] = [];
-  const warn = (text: string): void => void warnings.push(text);
-  assert.deepEqual((await new FunctionsFile(file, { warn }).load()).functions, ["installed"]);
-  await bundleOf(file, [], warn);
-  assert.match(warnings[0]!, /^"both" is bundled from .*a\.ts, but dev and start .*$/);
-  assert.deepEqual(warnings, [warnings[0], warnings[0]]);
-});
-
 test("without a configuration, each command keeps its released kind of decorators, and says so", async () => {
   const file = project({ "main.ts": decorated });
   const loaded = [await ways.start([file]), await ways.deploy([file])].flat();

@@ -64,8 +64,8 @@ export class ProjectFiles {
     if (id === serverOnly) return { path: id, namespace: "empty" };
     if (!path.isAbsolute(importer) || !isCompiled(importer)) return undefined;
     const form = kind.startsWith("require") ? "require" : "import";
-    const { file, bundled, isHidden } = this.#compiler.resolver.resolve([id], importer, form)[0]!;
-    if (isHidden || file === undefined) return undefined;
+    const { file, bundled } = this.#compiler.resolver.resolve([id], importer, form)[0]!;
+    if (file === undefined) return undefined;
     // The bundler would believe "sideEffects", and drop files that the other commands run.
     const mayBeDropped = isOwn(file) && manifestTextOf(file).includes('"sideEffects"');
     const suffix = /(?<=\.\w+)\?.*/.exec(id)?.[0] ?? "";
