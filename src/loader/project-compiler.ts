@@ -15,13 +15,8 @@ import { ProjectConfigs } from "./project-configs.ts";
 import { declaredFormat, isOwn, needsCompiler } from "./project-files.ts";
 import { ProjectResolver } from "./project-resolver.ts";
 
-/** The helpers into which esbuild compiles the two kinds of decorators. */
-const decorates = /\b__decorate(?:Class|Element)\(/;
-const bareWarning =
-  "without a tsconfig.json, deploy compiles standard decorators, but dev and start experimental ones: " +
-  "add that file, and set experimentalDecorators in it if you need those";
-
-type Decorators = "standard" | "experimental";
+/** The helper into which esbuild compiles decorators if nothing is configured. */
+const decorates = /\b__decorateElement\(/;
 
 export interface CompiledFile {
   /** JavaScript, with its source map unless it is the file's own text. */
@@ -35,15 +30,9 @@ export class ProjectCompiler {
   readonly resolver: ProjectResolver;
   readonly #warn: (warning: string) => void;
   readonly #warnings = new Set<string>();
-  readonly #bareDecorators: Decorators;
 
-  /**
-   * @param warn receives each warning once
-   * @param bareDecorators the kind of decorators in a file without a configuration. Released
-   *   projects rely on `standard` ones under `deploy`, and on `experimental` ones elsewhere.
-   */
-  constructor(warn: (warning: string) => void, bareDecorators: Decorators = "experimental") {
-    this.#bareDecorators = bareDecorators;
+  /** @param warn receives each warning once */
+  constructor(warn: (warning: string) => void) {
     this.#warn = (warning) => {
       if (!this.#warnings.has(warning)) warn(warning);
       this.#warnings.add(warning);
@@ -65,15 +54,20 @@ export class ProjectCompiler {
       warn: this.#warn,
       resolver: this.resolver,
     });
-    const isBare = project === undefined && isOwn(file);
-    const isExperimental = isBare && this.#bareDecorators === "experimental";
-    const more: TsConfigJson.CompilerOptions = isExperimental
-      ? { experimentalDecorators: true }
-      : {};
-    let compiled = compiledFrom(file, contents, tsconfigOf(project, more));
+    let compiled = compiledFrom(file, contents, tsconfigOf(project));
     if (this.#lacksReact(file, compiled.code, options))
-      compiled = compiledFrom(file, contents, tsconfigOf(project, { ...more, jsx: "react-jsx" }));
-    if (isBare && decorates.test(compiled.code) && !decorates.test(source)) this.#warn(bareWarning);
+      compiled = compiledFrom(file, contents, tsconfigOf(project, { jsx: "react-jsx" }));
+    // A decorator that is called as the other kind may do nothing, without any error.
+    if (
+      project === undefined &&
+      isOwn(file) &&
+      decorates.test(compiled.code) &&
+      !decorates.test(source)
+    )
+      throw new Error(
+        `${file}: decorators need a tsconfig.json that tells their kind: add one with {} for standard ` +
+          'decorators, or with { "compilerOptions": { "experimentalDecorators": true } }',
+      );
     if (compiled.format === "module") this.#checkDefaults(file, compiled.code);
     return compiled;
   }
@@ -141,7 +135,7 @@ function asAsset(file: string): CompiledFile {
 /** The configuration with which esbuild compiles a file. */
 function tsconfigOf(
   project: TsConfigResult | undefined,
-  more: TsConfigJson.CompilerOptions,
+  more: TsConfigJson.CompilerOptions = {},
 ): string {
   const isVerbatim = project?.config.compilerOptions?.verbatimModuleSyntax === true;
   const compilerOptions = {

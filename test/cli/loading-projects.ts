@@ -28,7 +28,7 @@ const all = [["a"], "b", "c", true, "b", "c"];
 const line = `class Model { constructor(fields: object) { Object.assign(this, fields); } }
   export class Line extends Model { cents!: number; }`;
 const cents = `import { Line } from "@/line"; export const functions = [String(new Line({ cents: 5 }).cents)];`;
-export const decorated = `const functions: string[] = [];
+const decorated = `const functions: string[] = [];
   const note = (_: unknown, second: unknown) => void functions.push(typeof second);
   class Cart { @note add() {} }
   export { functions };`;
@@ -189,7 +189,15 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     [1],
   ],
+  "decorators of parameters without a configuration": [
+    { "main.ts": "const note = () => {}; class Cart { add(@note item: string) {} }" },
+    /main\.ts:1: Parameter decorators only work when experimental decorators are enabled/,
+  ],
   "standard decorators": [{ "main.ts": decorated, ...config({}) }, ["object"]],
+  "decorators without a configuration": [
+    { "main.ts": decorated },
+    /main\.ts: decorators need a tsconfig\.json/,
+  ],
   "experimental decorators": [
     { "main.ts": decorated, ...config({ experimentalDecorators: true }) },
     ["string"],

@@ -23,7 +23,6 @@ import { bundleOf } from "../../src/cli/deploy/bundle.ts";
 import { FunctionsFile } from "../../src/cli/functions-file.ts";
 import { compileWithTsc } from "./compile-with-tsc.ts";
 import {
-  decorated,
   hooks,
   lateProjects,
   nativeProjects,
@@ -227,20 +226,6 @@ test("dev and deploy warn where a build runs instead of its source, or Node.js w
     /^.*old\.js: the default import of "compiled".*\n.*price\.js runs instead of .*price\.ts, .*$/,
   );
   assert.deepEqual(ofBundle, ofLoad);
-});
-
-test("without a configuration, each command keeps its released kind of decorators, and says so", async () => {
-  const file = project({ "main.ts": decorated });
-  const loaded = [await ways.start([file]), await ways.deploy([file])].flat();
-  assert.deepEqual(loaded, [{ value: ["string"] }, { value: ["object"] }]);
-  const warnings: string[] = [];
-  const warn = (text: string): void => void warnings.push(text);
-  for (const main of [file, project({ "main.ts": decorated, "tsconfig.json": "{}" })]) {
-    await new FunctionsFile(main, { warn }).load();
-    await bundleOf(main, [], warn);
-  }
-  assert.match(warnings[0]!, /^without a tsconfig\.json, deploy compiles standard decorators/);
-  assert.deepEqual(warnings, [warnings[0], warnings[0]]);
 });
 
 test("a base configuration that is not installed is named", async () => {

@@ -168,8 +168,9 @@ function problemsOf(errors: readonly Esbuild.Message[], files: ProjectFiles): re
   return [...firsts.values()].reverse().map((error) => problemOf(error, files));
 }
 
-function problemOf({ id, text, location }: Esbuild.Message, files: ProjectFiles): string {
-  if (location === null) return text;
+function problemOf({ id, text, location, detail }: Esbuild.Message, files: ProjectFiles): string {
+  // What the compiler or the resolver has thrown names its own place.
+  if (location === null || detail instanceof Error) return text;
   const { file } = location;
   const place = files.placeOf(location);
   if (id === "empty-import-meta") return `${place}: ${cannotUse("import.meta", file)}`;

@@ -4,7 +4,7 @@ import { SourceMap, type SourceMapPayload } from "node:module";
 import path from "node:path";
 import type { Location, OnResolveArgs, OnResolveResult, Plugin } from "esbuild";
 import { linksOf } from "../../loader/module-links.ts";
-import { ProjectCompiler, type CompiledFile } from "../../loader/project-compiler.ts";
+import { ProjectCompiler } from "../../loader/project-compiler.ts";
 import { isOwn, manifestTextOf, needsCompiler, serverOnly } from "../../loader/project-files.ts";
 import { mayPassOnType } from "../../loader/type-exports.ts";
 
@@ -26,7 +26,7 @@ export class ProjectFiles {
   readonly #sources = new Map<string, Source>();
 
   constructor(warn: (warning: string) => void) {
-    this.#compiler = new ProjectCompiler(warn, "standard");
+    this.#compiler = new ProjectCompiler(warn);
   }
 
   readonly plugin: Plugin = {
@@ -73,7 +73,7 @@ export class ProjectFiles {
   }
 
   #read(file: string): Source {
-    const compiled = isCompiled(file) ? this.#compiled(file) : undefined;
+    const compiled = isCompiled(file) ? this.#compiler.compile(file) : undefined;
     const checks =
       compiled === undefined || compiled.format === "commonjs"
         ? ""
@@ -82,15 +82,6 @@ export class ProjectFiles {
     if (compiled !== undefined && needsCompiler(file))
       return { contents: compiled.code.replace(idleAttributes, "$1;") + checks, loader: "ts" };
     return { contents: readFileSync(file, "utf8") + checks, loader: "default" };
-  }
-
-  #compiled(file: string): CompiledFile | undefined {
-    try {
-      return this.#compiler.compile(file);
-    } catch {
-      // The bundler reports the same fault, together with all others.
-      return undefined;
-    }
   }
 
   /**
