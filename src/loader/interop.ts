@@ -1,7 +1,7 @@
 /** How an ES module of the loader sees a CommonJS module. */
 import { types } from "node:util";
 import type { Exports } from "./commonjs-files.ts";
-import { declaredFormat } from "./project-files.ts";
+import { importsLikeNode } from "./project-files.ts";
 
 /**
  * What `import` sees of a result of `require`. As in esbuild, `default` is the whole result, unless
@@ -10,7 +10,7 @@ import { declaredFormat } from "./project-files.ts";
 export function namespaceOf(exported: unknown, file: string, importer: string): Exports {
   if (types.isModuleNamespaceObject(exported)) return exported as Exports;
   const all = Object(exported) as Exports;
-  const isWhole = !isCompiled(all, file) || declaredFormat(importer) === "module";
+  const isWhole = !isCompiled(all, file) || importsLikeNode(importer);
   const namespace = Object.create(Object.getPrototypeOf(all) as object | null) as Exports;
   const names = Array.isArray(all) ? [] : Object.getOwnPropertyNames(all);
   // A namespace passes through `await`, which must not take it for the promise that it may hold.

@@ -3,16 +3,15 @@
  * so they run the same code. It is synchronous, because `require` is.
  */
 import { readFileSync } from "node:fs";
-import { isBuiltin } from "node:module";
 import path from "node:path";
 import type { TsConfigJson, TsConfigResult } from "get-tsconfig";
 import { freeNames, hasRenamed, withoutNameHelper } from "./code-names.ts";
 import { withDecoratorMetadata } from "./decorator-metadata.ts";
 import { attempt, compileError, projectOptions } from "./esbuild-options.ts";
 import { esbuild } from "./load-esbuild.ts";
-import { linksOf, type Link } from "./module-links.ts";
+import { linksOf } from "./module-links.ts";
 import { ProjectConfigs } from "./project-configs.ts";
-import { declaredFormat, isOwn, needsCompiler } from "./project-files.ts";
+import { isOwn, needsCompiler } from "./project-files.ts";
 import { ProjectResolver } from "./project-resolver.ts";
 
 /** The helper into which esbuild compiles decorators if nothing is configured. */
@@ -68,7 +67,6 @@ export class ProjectCompiler {
         `${file}: decorators need a tsconfig.json that tells their kind: add one with {} for standard ` +
           'decorators, or with { "compilerOptions": { "experimentalDecorators": true } }',
       );
-    if (compiled.format === "module") this.#checkDefaults(file, compiled.code);
     return compiled;
   }
 
@@ -80,19 +78,6 @@ export class ProjectCompiler {
     const pragma = /@jsxImportSource\s+([^\s*]+)/.exec(readFileSync(file, "utf8"))?.[1];
     const runtime = `${pragma ?? options.jsxImportSource ?? "react"}/jsx-runtime`;
     return this.resolver.fileOf(runtime, file) !== undefined;
-  }
-
-  /** Warns of default imports to which Node.js gives another value than the compiler does. */
-  #checkDefaults(file: string, code: string): void {
-    if (needsCompiler(file) || !isOwn(file) || declaredFormat(file) !== undefined) return;
-    const isDefault = ({ id, names }: Link): boolean =>
-      !isBuiltin(id) && [...names.values()].includes("default");
-    for (const { id } of linksOf(code).links.filter(isDefault)) {
-      const source = this.resolver.fileOf(id, file);
-      if (source === undefined || declaredFormat(source) === "module") continue;
-      if (/\b__esModule\b[^]*\bdefault\b/.test(readFileSync(source, "utf8")))
-        this.#warn(defaultWarning(file, id));
-    }
   }
 }
 
@@ -146,11 +131,4 @@ function tsconfigOf(
     ...(isVerbatim && { importsNotUsedAsValues: "preserve" }),
   };
   return JSON.stringify({ extends: project?.path, compilerOptions });
-}
-
-function defaultWarning(file: string, id: string): string {
-  return (
-    `${file}: the default import of "${id}" is its exports.default here, but all its exports where ` +
-    'start leaves this file to Node.js: add "type": "module" to package.json, and all commands follow Node.js'
-  );
 }

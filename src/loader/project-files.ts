@@ -37,6 +37,15 @@ export function declaredFormat(file: string): string | undefined {
   return /"type"\s*:\s*"(module|commonjs)"/.exec(manifestTextOf(file))?.[1];
 }
 
+/**
+ * Whether a file's default import from CommonJS is always the whole `module.exports`, as in Node.js.
+ * In the other files it is `exports.default` if there is one, as `tsc` and bundlers compile them.
+ */
+export function importsLikeNode(file: string): boolean {
+  const format = declaredFormat(file);
+  return format === undefined ? isJavaScript(file) && isOwn(file) : format === "module";
+}
+
 /** The text of the nearest `package.json`, which is empty if there is none. */
 export function manifestTextOf(file: string): string {
   const manifest = manifestOf(file);

@@ -382,7 +382,7 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
       "late.cjs": "Object.assign(exports, { late: 2 });",
       ...compiled,
     },
-    [2, 1, 2, 4, 5],
+    [2, { __esModule: true, default: 1 }, 2, 4, 5],
   ],
   "exports of a package that lack their extensions": [
     {
@@ -505,6 +505,14 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
       ],
     ),
   ),
+  "the default import of JavaScript in a package without a type": [
+    {
+      "main.js": `import all from "compiled"; export const functions = [all.default];`,
+      "package.json": "{}",
+      ...compiled,
+    },
+    [1],
+  ],
   "plain JavaScript in both formats": [
     {
       "main.mjs": `import { runs } from "./once.mjs"; import old from "./old.cjs";

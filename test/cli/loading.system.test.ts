@@ -209,22 +209,18 @@ test("a thread of ctx.compute compiles without starting processes", async () => 
   assert.deepEqual(await ways["ctx.compute"]([file]), [{ value: [1, false] }]);
 });
 
-test("dev and deploy warn where a build runs instead of its source, or Node.js would give it another default import", async () => {
+test("dev and deploy warn where a build runs instead of its source", async () => {
   const file = project({
     "main.ts": `import "./old.js"; export const functions = [];`,
     "late.ts": `import "./price.js";`,
-    "old.js": `import "./price.js"; import "./late.ts"; import one from "compiled"; export default one;`,
+    "old.js": `import "./price.js"; import "./late.ts";`,
     "price.ts": "export {};",
     "price.js": "export {};",
-    "node_modules/compiled/index.js": "exports.__esModule = true; exports.default = 1;",
   });
   const [ofLoad, ofBundle]: [string[], string[]] = [[], []];
   await new FunctionsFile(file, { warn: (text) => ofLoad.push(text) }).load();
   await bundleOf(file, [], (text) => ofBundle.push(text));
-  assert.match(
-    ofLoad.join("\n"),
-    /^.*old\.js: the default import of "compiled".*\n.*price\.js runs instead of .*price\.ts, .*$/,
-  );
+  assert.match(ofLoad.join("\n"), /^.*price\.js runs instead of .*price\.ts, .*$/);
   assert.deepEqual(ofBundle, ofLoad);
 });
 

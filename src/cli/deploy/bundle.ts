@@ -8,7 +8,7 @@ import path from "node:path";
 import type * as Esbuild from "esbuild";
 import { projectOptions } from "../../loader/esbuild-options.ts";
 import { ownEsbuild } from "../../loader/load-esbuild.ts";
-import { declaredFormat } from "../../loader/project-files.ts";
+import { importsLikeNode } from "../../loader/project-files.ts";
 import { importAdvice } from "../../loader/project-resolver.ts";
 import { limits } from "../../model/limits.ts";
 import { UsageError } from "../usage-error.ts";
@@ -140,8 +140,8 @@ function withWholeDefault(output: string): string {
 }
 
 /**
- * Patches esbuild's output so that a declared ES module imports CommonJS as it does in Node.js. esbuild
- * ignores the `package.json` of a file that a plugin has found.
+ * Patches esbuild's output so that `importsLikeNode` decides about default imports. esbuild asks only
+ * for a declared format, and ignores the `package.json` of a file that a plugin has found.
  */
 function withModuleDefaults(output: string, { inputs }: Esbuild.Metafile): string {
   const pattern = /^\/\/ (.+)$|(\b__toESM\(require_[\w$]+\(\))\)/gm;
@@ -149,7 +149,7 @@ function withModuleDefaults(output: string, { inputs }: Esbuild.Metafile): strin
   return output.replace(pattern, (match, file?: string, call?: string) => {
     if (call !== undefined) return isModule ? `${call}, 1)` : match;
     if (Object.hasOwn(inputs, file!))
-      isModule = existsSync(file!) && declaredFormat(path.resolve(file!)) === "module";
+      isModule = existsSync(file!) && importsLikeNode(path.resolve(file!));
     return match;
   });
 }

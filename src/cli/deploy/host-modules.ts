@@ -1,7 +1,7 @@
 /** Leaves out of a bundle the modules that the node provides. */
 import { isBuiltin } from "node:module";
 import type { Plugin } from "esbuild";
-import { declaredFormat } from "../../loader/project-files.ts";
+import { importsLikeNode } from "../../loader/project-files.ts";
 
 /** Packages that the node provides to bundles, because only one copy of each may be loaded. */
 const shared = ["latticework", "yjs"];
@@ -28,7 +28,7 @@ export function hostModules(external: readonly string[], mayAwait: boolean): Plu
         if (kind === "require-call") return { path: name, namespace: "host" };
         return {
           path: name,
-          namespace: declaredFormat(importer) === "module" ? "host-import" : "host-interop",
+          namespace: importsLikeNode(importer) ? "host-import" : "host-interop",
         };
       });
       for (const [namespace, textOf] of Object.entries(standIns(mayAwait))) {
