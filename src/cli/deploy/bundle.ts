@@ -1,14 +1,9 @@
-/**
- * Bundles a functions file with its imports. The result has no `import` or `export`: it is the body
- * of an async function, which gets unbundled modules from `latticeworkHost`
- * (`features/deploy/load-bundle.ts`).
- */
+/** Bundles a functions file with its imports and packages, for `features/deploy/load-bundle.ts`. */
 import { existsSync } from "node:fs";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
-import { projectOptions } from "../../loader/esbuild-options.ts";
+import { bundleOptions, outputOf, problemsOf, type Built } from "../../loader/bundle.ts";
 import { ownEsbuild } from "../../loader/load-esbuild.ts";
-import { importsLikeNode } from "../../loader/project-files.ts";
 import { importAdvice } from "../../loader/project-resolver.ts";
 import { limits } from "../../model/limits.ts";
 import { UsageError } from "../usage-error.ts";
@@ -22,15 +17,12 @@ import {
 } from "./file-uses.ts";
 import { hostModules } from "./host-modules.ts";
 import { prelude } from "./prelude.ts";
-import { ProjectFiles, withImportChecks } from "./project-files.ts";
+import { ProjectFiles } from "./project-files.ts";
 
 const buildOptions = {
-  ...projectOptions,
-  bundle: true,
+  ...bundleOptions,
   outfile: "bundle.js",
-  format: "esm",
   keepNames: true,
-  sourcemap: "external",
   banner: { js: `${prelude}\n${filesDeclaration}` },
   define: fileDefines,
   supported: { "import-meta": false, "dynamic-import": false },
@@ -39,8 +31,6 @@ const buildOptions = {
 
 /** Marks the file's export `auth` in the bundler's output, which shows whether there is one. */
 const authMark = /^latticeworkAuth\((.*)\);$/m;
-
-type Built = Esbuild.BuildResult<typeof buildOptions>;
 
 /**
  * Bundles a file of functions, and returns the code.
@@ -57,29 +47,23 @@ export async function bundleOf(
   const refusal = (problems: readonly string[]): UsageError =>
     new UsageError([`${file} cannot be bundled:`, ...new Set(problems)].join("\n  "));
   const files = new ProjectFiles(warn);
-  const { outputFiles, metafile, warnings } = await build(file, external, files).catch(
-    (error: unknown) => {
-      const { errors } = error as Partial<Esbuild.BuildFailure>;
-      throw errors === undefined ? error : refusal(problemsOf(errors, files));
-    },
-  );
-  for (const { text } of warnings.filter(({ id }) => id === "empty-glob"))
+  const built = await build(file, external, files).catch((error: unknown) => {
+    const { errors } = error as Partial<Esbuild.BuildFailure>;
+    throw errors === undefined ? error : refusal(problemsOf(errors, files.sources, textOf));
+  });
+  for (const { text } of built.warnings.filter(({ id }) => id === "empty-glob"))
     warn(
       `${text}, so it will fail on the nodes: a computed import must have its file's real extension`,
     );
-  const textOf = (end: string): string => outputFiles.find((each) => each.path.endsWith(end))!.text;
-  const output = textOf(".js");
+  const { code: output, mapComment } = outputOf(built);
   if (exportsAuth(output))
     warn("auth is not applied: the nodes keep the auth of their start file until you restart them");
-  const patched = withImportChecks(
-    withModuleDefaults(withWholeDefault(withOptionalExtensions(output)), metafile),
-  );
-  const { code, uses } = bindFileUses(patched.replace(authMark, ""), metafile);
+  const patched = withOptionalExtensions(output).replace(authMark, "");
+  const { code, uses } = bindFileUses(patched, built.metafile);
   // Such code often never runs on a node, so it gets only a warning.
   const byOwner = new Map(uses.map((use) => [packageOf(use.file) ?? use.file, use]));
   for (const use of byOwner.values()) warn(warningOf(use));
-  const map = Buffer.from(textOf(".js.map")).toString("base64");
-  const mapped = `${code}//# sourceMappingURL=data:application/json;base64,${map}\n`;
+  const mapped = code + mapComment;
   if (Buffer.byteLength(mapped) <= limits.bundleBytesMax) return mapped;
   warn("the bundle has no room for its source map, so stack traces will not name your files");
   return code;
@@ -129,55 +113,19 @@ function withOptionalExtensions(output: string): string {
   return output.replace(lookup, `$1${endings}.map((end) => $2[$3 + end]).find((found) => found);`);
 }
 
-/**
- * Patches esbuild's output so that the default import of a compiled package that has no default export
- * is the whole package, and so that the namespace of a promise is no promise, both as in Node.js.
- */
-function withWholeDefault(output: string): string {
-  return output
-    .replace(/^(var __toESM\d* = .* (\w+) != null) \?/m, "$1 && !($2 instanceof Promise) ?")
-    .replace(/^( +isNodeMode \|\| .*!(\w+)\.__esModule) \?/m, '$1 || !("default" in $2) ?');
-}
-
-/**
- * Patches esbuild's output so that `importsLikeNode` decides about default imports. esbuild asks only
- * for a declared format, and ignores the `package.json` of a file that a plugin has found.
- */
-function withModuleDefaults(output: string, { inputs }: Esbuild.Metafile): string {
-  const pattern = /^\/\/ (.+)$|(\b__toESM\(require_[\w$]+\(\))\)/gm;
-  let isModule = false;
-  return output.replace(pattern, (match, file?: string, call?: string) => {
-    if (call !== undefined) return isModule ? `${call}, 1)` : match;
-    if (Object.hasOwn(inputs, file!))
-      isModule = existsSync(file!) && importsLikeNode(path.resolve(file!));
-    return match;
-  });
-}
-
 function exportsAuth(output: string): boolean {
   const [mark, value = ""] = authMark.exec(output)!;
   // The exports of CommonJS are known only once it runs, so any mention counts.
   return value.endsWith(".auth") ? /\bauth\b/.test(output.replace(mark, "")) : value !== "void 0";
 }
 
-function problemsOf(errors: readonly Esbuild.Message[], files: ProjectFiles): readonly string[] {
-  // An import is reported again by its check, which comes later in the file.
-  const firsts = new Map(
-    errors.toReversed().map((each) => [`${each.location?.file} ${each.text}`, each]),
-  );
-  return [...firsts.values()].reverse().map((error) => problemOf(error, files));
-}
-
-function problemOf({ id, text, location, detail }: Esbuild.Message, files: ProjectFiles): string {
-  // What the compiler or the resolver has thrown names its own place.
-  if (location === null || detail instanceof Error) return text;
-  const { file } = location;
-  const place = files.placeOf(location);
-  if (id === "empty-import-meta") return `${place}: ${cannotUse("import.meta", file)}`;
-  if (text.includes('".node"')) return `${place}: ${cannotUse("a native addon", file)}`;
-  if (packageOf(file) !== undefined) return `${place}: ${text}: ${cureFor(file)}`;
+/** The text of an error of the bundler, with advice. */
+function textOf({ id, text }: Esbuild.Message, file: string): string {
+  if (id === "empty-import-meta") return cannotUse("import.meta", file);
+  if (text.includes('".node"')) return cannotUse("a native addon", file);
+  if (packageOf(file) !== undefined) return `${text}: ${cureFor(file)}`;
   const name = /^Could not resolve "(.*)"/.exec(text)?.[1];
-  return `${place}: ${text}${name === undefined ? "" : `: ${importAdvice(name, path.resolve(file))}`}`;
+  return name === undefined ? text : `${text}: ${importAdvice(name, path.resolve(file))}`;
 }
 
 function cannotUse(what: string, file: string): string {

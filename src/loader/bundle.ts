@@ -1,0 +1,87 @@
+/**
+ * What the bundles of all commands have in common: the options of esbuild, the corrections of its
+ * output, and the wording of its errors. A bundle has no `import` or `export`. It is the body of a
+ * function, because Node.js never frees a module, and it gets unbundled modules from `latticeworkHost`.
+ */
+import { existsSync } from "node:fs";
+import { SourceMap, type SourceMapPayload } from "node:module";
+import path from "node:path";
+import type * as Esbuild from "esbuild";
+import { projectOptions } from "./esbuild-options.ts";
+import { withImportChecks, type Source } from "./import-checks.ts";
+import { importsLikeNode } from "./project-files.ts";
+
+export const bundleOptions = {
+  ...projectOptions,
+  bundle: true,
+  format: "esm",
+  sourcemap: "external",
+} satisfies Esbuild.BuildOptions;
+
+export type Built = Esbuild.BuildResult<typeof bundleOptions>;
+
+/** The corrected code of a bundle, and the comment that adds its source map. */
+export function outputOf({ outputFiles, metafile }: Built): { code: string; mapComment: string } {
+  const textOf = (end: string): string => outputFiles.find((each) => each.path.endsWith(end))!.text;
+  const map = Buffer.from(textOf(".js.map")).toString("base64");
+  return {
+    code: withImportChecks(withModuleDefaults(withWholeDefault(textOf(".js")), metafile)),
+    mapComment: `//# sourceMappingURL=data:application/json;base64,${map}\n`,
+  };
+}
+
+/**
+ * Patches esbuild's output so that the default import of a compiled package that has no default export
+ * is the whole package, and so that the namespace of a promise is no promise, both as in Node.js.
+ */
+function withWholeDefault(output: string): string {
+  return output
+    .replace(/^(var __toESM\d* = .* (\w+) != null) \?/m, "$1 && !($2 instanceof Promise) ?")
+    .replace(/^( +isNodeMode \|\| .*!(\w+)\.__esModule) \?/m, '$1 || !("default" in $2) ?');
+}
+
+/**
+ * Patches esbuild's output so that `importsLikeNode` decides about default imports. esbuild asks only
+ * for a declared format, and ignores the `package.json` of a file that a plugin has found.
+ */
+function withModuleDefaults(output: string, { inputs }: Esbuild.Metafile): string {
+  const pattern = /^\/\/ (.+)$|(\b__toESM\(require_[\w$]+\(\))\)/gm;
+  let isModule = false;
+  return output.replace(pattern, (match, file?: string, call?: string) => {
+    if (call !== undefined) return isModule ? `${call}, 1)` : match;
+    if (Object.hasOwn(inputs, file!))
+      isModule = existsSync(file!) && importsLikeNode(path.resolve(file!));
+    return match;
+  });
+}
+
+/**
+ * Words the errors of a build, each with the file and line as the user wrote them.
+ * @param sources what the bundler was given, by file
+ */
+export function problemsOf(
+  errors: readonly Esbuild.Message[],
+  sources: ReadonlyMap<string, Source>,
+  textOf: (error: Esbuild.Message, file: string) => string = ({ text }) => text,
+): readonly string[] {
+  // An import is reported again by its check, which comes later in the file.
+  const firsts = new Map(
+    errors.toReversed().map((each) => [`${each.location?.file} ${each.text}`, each]),
+  );
+  return [...firsts.values()].reverse().map((error) => {
+    const { location } = error;
+    // What the compiler or the resolver has thrown names its own place.
+    if (location === null || error.detail instanceof Error) return error.text;
+    const source = sources.get(path.resolve(location.file));
+    return `${placeOf(location, source)}: ${textOf(error, location.file)}`;
+  });
+}
+
+function placeOf({ file, line, column }: Esbuild.Location, source: Source | undefined): string {
+  const base64 = /^\/\/# sourceMappingURL=data:.*,(.*)$/m.exec(source?.contents ?? "")?.[1];
+  if (base64 === undefined) return `${file}:${line}`;
+  const map = JSON.parse(Buffer.from(base64, "base64").toString()) as SourceMapPayload;
+  const entry = new SourceMap(map).findEntry(line - 1, column);
+  const isMapped = "originalLine" in entry && entry.generatedLine === line - 1;
+  return isMapped ? `${file}:${entry.originalLine + 1}` : file;
+}

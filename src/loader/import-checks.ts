@@ -1,0 +1,73 @@
+/** Makes a bundle refuse the import of a value that is missing, which the bundler often lets pass. */
+import path from "node:path";
+import { linksOf } from "./module-links.ts";
+import type { CompiledFile } from "./project-compiler.ts";
+import { needsCompiler } from "./project-files.ts";
+import type { ProjectResolver } from "./project-resolver.ts";
+import { mayPassOnType } from "./type-exports.ts";
+
+/** The text of a file as the bundler gets it. */
+export interface Source {
+  readonly contents: string;
+  readonly loader: "ts" | "default";
+}
+
+/** A call of this name marks an imported value, until `withImportChecks` replaces it. */
+const needs = "latticeworkNeeds";
+
+/** Matches the attributes of an import that do not change its value, of which the bundler refuses some. */
+const idleAttributes =
+  /^((?:import|export|\}) .*") (?:with|assert) \{(?! type: "(?:text|bytes)").*\};$/gm;
+
+/** Adds the checks to a compiled file. */
+export function checkedSource(
+  file: string,
+  { code, format }: CompiledFile,
+  resolver: ProjectResolver,
+): Source {
+  const checks = format === "commonjs" ? "" : checksOf(file, code, resolver);
+  // The loader of TypeScript tolerates the re-export of a type.
+  const loader = needsCompiler(file) ? "ts" : "default";
+  return { contents: code.replace(idleAttributes, "$1;") + checks, loader };
+}
+
+/**
+ * Code that uses each imported value under a new name. The bundler takes a missing re-export for a
+ * type, but refuses a missing value that is used.
+ */
+function checksOf(file: string, code: string, resolver: ProjectResolver): string {
+  const parts = linksOf(code);
+  const links = parts.links.filter(({ type }) => type !== "text" && type !== "bytes");
+  // One request for all imports saves one for each.
+  resolver.resolve(
+    links.map(({ id }) => id),
+    file,
+    "import",
+  );
+  const checks = links.flatMap((link) =>
+    [...link.names].map(([local, name]) => {
+      const { id } = link;
+      if (name === "*" || mayPassOnType({ file, parts }, link, local, resolver)) return "";
+      const problem = `${path.relative(".", file)}: "${id}" has no export "${name}"`;
+      const statement = `import { ${JSON.stringify(name)} as $${local}$ } from ${JSON.stringify(id)};`;
+      return `\n${statement} ${needs}($${local}$, ${JSON.stringify(problem)});`;
+    }),
+  );
+  // In a module that is imported lazily, the bundler does not wait for the source of an `export *`.
+  const stars = links.filter(({ isExportAll }) => isExportAll);
+  return [...checks, ...stars.map(({ id }) => `\nimport ${JSON.stringify(id)};`)].join("");
+}
+
+/**
+ * Replaces the marks of imported values in a bundle. The bundler has checked those of ES modules. The
+ * others have become properties, which the node checks as it loads the bundle.
+ */
+export function withImportChecks(output: string): string {
+  const mark = new RegExp(String.raw`${needs}\((.*?), (["'\x60].* has no export .*)\);$`, "gm");
+  return output.replace(mark, (_, value: string, problem: string) => {
+    const refusal = `throw new SyntaxError(${problem});`;
+    if (value === "void 0") return refusal;
+    const [, owner, name] = /^([\w$]+)\.([\w$]+)$/.exec(value) ?? [];
+    return owner === undefined ? "" : `if (${owner} && !("${name!}" in ${owner})) ${refusal}`;
+  });
+}
