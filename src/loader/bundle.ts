@@ -11,6 +11,18 @@ import { projectOptions } from "./esbuild-options.ts";
 import { withImportChecks, type Source } from "./import-checks.ts";
 import { importsLikeNode } from "./project-files.ts";
 
+/**
+ * Defines `latticeworkAfter(waiter, init)`, which runs a lazy module and waits for it, unless that
+ * module is waiting for `waiter`. Both stand for the functions into which esbuild wraps lazy modules.
+ */
+export const cyclesPrelude = `const latticeworkAfter = async (waiter, init) => {
+  const reached = new Set([init]);
+  for (const each of reached) for (const next of each.awaited ?? []) reached.add(next);
+  if (reached.has(waiter)) return;
+  (waiter.awaited ??= new Set()).add(init);
+  try { await init(); } finally { waiter.awaited.delete(init); }
+};`;
+
 export const bundleOptions = {
   ...projectOptions,
   bundle: true,
@@ -24,8 +36,9 @@ export type Built = Esbuild.BuildResult<typeof bundleOptions>;
 export function outputOf({ outputFiles, metafile }: Built): { code: string; mapComment: string } {
   const textOf = (end: string): string => outputFiles.find((each) => each.path.endsWith(end))!.text;
   const map = Buffer.from(textOf(".js.map")).toString("base64");
+  const code = withModuleDefaults(withWholeDefault(textOf(".js")), metafile);
   return {
-    code: withImportChecks(withModuleDefaults(withWholeDefault(textOf(".js")), metafile)),
+    code: withImportChecks(withAwaitedCycles(code)),
     mapComment: `//# sourceMappingURL=data:application/json;base64,${map}\n`,
   };
 }
@@ -52,6 +65,22 @@ function withModuleDefaults(output: string, { inputs }: Esbuild.Metafile): strin
     if (Object.hasOwn(inputs, file!))
       isModule = existsSync(file!) && importsLikeNode(path.resolve(file!));
     return match;
+  });
+}
+
+/**
+ * Patches esbuild's output, in which lazy modules wait for each other forever if they form a cycle
+ * and one of them awaits.
+ */
+function withAwaitedCycles(output: string): string {
+  const wrappers = /^var (init_\S+) = __esm\d*\(/gm;
+  const names = new Set([...output.matchAll(wrappers)].map(([, name]) => name));
+  const pattern = new RegExp(String.raw`${wrappers.source}|^ {4}await (\S+)\(\);$`, "gm");
+  let waiter: string | undefined;
+  return output.replace(pattern, (match, wrapper: string | undefined, name: string) => {
+    waiter = wrapper ?? waiter;
+    const isImport = wrapper === undefined && names.has(name);
+    return isImport ? `    await latticeworkAfter(${waiter!}, ${name});` : match;
   });
 }
 

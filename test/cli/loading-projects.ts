@@ -193,6 +193,17 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     { "main.ts": "const note = () => {}; class Cart { add(@note item: string) {} }" },
     /main\.ts:1: Parameter decorators only work when experimental decorators are enabled/,
   ],
+  "a lazy import of a cycle that awaits": [
+    {
+      "main.ts": `export const functions = (await import("./a.ts")).all;`,
+      "a.ts": `import { late } from "./late.ts"; import { b } from "./b.ts"; export const all = [late, b()];`,
+      "b.ts": `import { name } from "./c.ts"; export const b = () => name;`,
+      "c.ts": `import "./a.ts"; export const name = await "c";`,
+      "late.ts": "export const late = await 1;",
+      ...esm,
+    },
+    [1, "c"],
+  ],
   "standard decorators": [{ "main.ts": decorated, ...config({}) }, ["object"]],
   "decorators without a configuration": [
     { "main.ts": decorated },

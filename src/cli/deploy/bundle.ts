@@ -2,7 +2,13 @@
 import { existsSync } from "node:fs";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
-import { bundleOptions, outputOf, problemsOf, type Built } from "../../loader/bundle.ts";
+import {
+  bundleOptions,
+  cyclesPrelude,
+  outputOf,
+  problemsOf,
+  type Built,
+} from "../../loader/bundle.ts";
 import { ownEsbuild } from "../../loader/load-esbuild.ts";
 import { importAdvice } from "../../loader/project-resolver.ts";
 import { limits } from "../../model/limits.ts";
@@ -23,7 +29,7 @@ const buildOptions = {
   ...bundleOptions,
   outfile: "bundle.js",
   keepNames: true,
-  banner: { js: `${prelude}\n${filesDeclaration}` },
+  banner: { js: [prelude, cyclesPrelude, filesDeclaration].join("\n") },
   define: fileDefines,
   supported: { "import-meta": false, "dynamic-import": false },
   logOverride: { "empty-import-meta": "error", ...computedNameMessages },
