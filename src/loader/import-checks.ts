@@ -64,10 +64,14 @@ function checksOf(file: string, code: string, resolver: ProjectResolver): string
  */
 export function withImportChecks(output: string): string {
   const mark = new RegExp(String.raw`${needs}\((.*?), (["'\x60].* has no export .*)\);$`, "gm");
-  return output.replace(mark, (_, value: string, problem: string) => {
+  const copies = output.matchAll(/\b__reExport\d*\(([\w$]+),/g);
+  const lastCopies = new Map([...copies].map(({ 1: owner, index }) => [owner, index]));
+  return output.replace(mark, (_, value: string, problem: string, index: number) => {
     const refusal = `throw new SyntaxError(${problem});`;
     if (value === "void 0") return refusal;
     const [, owner, name] = /^([\w$]+)\.([\w$]+)$/.exec(value) ?? [];
-    return owner === undefined ? "" : `if (${owner} && !("${name!}" in ${owner})) ${refusal}`;
+    // In a cycle, an `export *` further down may still add the name.
+    if (owner === undefined || (lastCopies.get(owner) ?? 0) > index) return "";
+    return `if (${owner} && !("${name!}" in ${owner})) ${refusal}`;
   });
 }

@@ -549,6 +549,15 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     [7, 1, ["b", "a", "last"]],
   ],
+  "a cycle through a barrel that passes on a package": [
+    {
+      "main.ts": `import { price } from "./barrel"; export const functions = [price()];`,
+      "barrel.ts": `export * from "./price"; export * from "vat";`,
+      "price.ts": `import { rate } from "./barrel"; export const price = () => 100 + rate;`,
+      "node_modules/vat/index.js": "exports.rate = 19;",
+    },
+    [119],
+  ],
   "a module that is imported twice at once": [
     {
       "main.ts": `const both = await Promise.all([1, 2].map(async () => (await import("./tax.js")).runs));
