@@ -56,7 +56,7 @@ export class FunctionsFile {
   async load(): Promise<NodeProgram> {
     for (const file of this.#required()) Reflect.deleteProperty(cache, file);
     this.#loader = new ProjectLoader(this.#options);
-    const exported = await this.#loader.import(this.#file).catch((error: unknown) => {
+    const exported = await this.#loader.importFile(this.#file).catch((error: unknown) => {
       throw new UsageError(`${this.#file} cannot be loaded: ${reasonOf(error)}`);
     });
     return programOf(this.#file, exported, this.#options.warn);

@@ -70,7 +70,7 @@ function withModuleDefaults(output: string, { inputs }: Esbuild.Metafile): strin
 
 /**
  * Patches esbuild's output, in which lazy modules wait for each other forever if they form a cycle
- * and one of them awaits.
+ * and one of them awaits. `latticeworkInit` stands for a lazy module of another bundle.
  */
 function withAwaitedCycles(output: string): string {
   const wrappers = /^var (init_\S+) = __esm\d*\(/gm;
@@ -79,7 +79,8 @@ function withAwaitedCycles(output: string): string {
   let waiter: string | undefined;
   return output.replace(pattern, (match, wrapper: string | undefined, name: string) => {
     waiter = wrapper ?? waiter;
-    const isImport = wrapper === undefined && names.has(name);
+    const isImport =
+      wrapper === undefined && (names.has(name) || name.startsWith("latticeworkInit"));
     return isImport ? `    await latticeworkAfter(${waiter!}, ${name});` : match;
   });
 }

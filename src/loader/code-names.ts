@@ -32,8 +32,18 @@ export function hasRenamed(source: string, code: string): boolean {
 export function withoutNameHelper(source: string, code: string): string {
   const helper = /^var (__name\d*) = \(/m.exec(code)?.[1];
   if (helper === undefined || source.includes(`${helper}(`)) return code;
-  const inline = '((named, value) => Object.defineProperty(named, "name", { value }))(';
-  return code.replaceAll(`${helper}(`, inline);
+  const inline = '((named, value) => Object.defineProperty(named, "name", { value }))';
+  // A name of the same length stands in for that text, which keeps the source map right.
+  const standIn = "$".repeat(inline.length);
+  const undeclared = code.replace(`var ${helper} =`, `var ${helper.toUpperCase()} =`);
+  const options = {
+    define: { [helper]: standIn },
+    charset: "utf8",
+    sourcemap: "inline",
+    sourcesContent: false,
+    logLevel: "silent",
+  } as const;
+  return esbuild().transformSync(undeclared, options).code.replaceAll(standIn, inline);
 }
 
 function declaredIn(code: string): readonly string[] {

@@ -25,7 +25,9 @@ export function checkedSource(
   { code, format }: CompiledFile,
   resolver: ProjectResolver,
 ): Source {
-  const checks = format === "commonjs" ? "" : checksOf(file, code, resolver);
+  // Nothing may be left of a file that has only types, but it is still an ES module.
+  const mark = format === "module" && !/\bexports\b/.test(code) ? "\nexport {};" : "";
+  const checks = format === "commonjs" ? "" : checksOf(file, code, resolver) + mark;
   // The loader of TypeScript tolerates the re-export of a type.
   const loader = needsCompiler(file) ? "ts" : "default";
   return { contents: code.replace(idleAttributes, "$1;") + checks, loader };

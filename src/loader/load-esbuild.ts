@@ -2,18 +2,21 @@
 import { isMainThread, workerData } from "node:worker_threads";
 import type * as Esbuild from "esbuild";
 import { requireFrom } from "../platform/node/require-from.ts";
-import { borrowedEsbuild, borrowerData, type SyncEsbuild } from "./shared-esbuild.ts";
+import { borrowedEsbuild, borrowerData, bundleWith, type EsbuildCalls } from "./shared-esbuild.ts";
 
 /** If this is "0" while esbuild loads, each synchronous call starts a process, instead of asking a thread. */
 const threadsVariable = "ESBUILD_WORKER_THREADS";
 
 let loaded: typeof Esbuild | undefined;
-let borrowed: SyncEsbuild | undefined;
+let borrowed: EsbuildCalls | undefined;
 
-/** The synchronous calls of esbuild. A thread of `ctx.compute` borrows them from its parent. */
-export function esbuild(): SyncEsbuild {
-  if (workerData !== borrowerData) return ownEsbuild();
-  return (borrowed ??= borrowedEsbuild(requireFrom(import.meta.url).resolve("esbuild")));
+/** The calls of esbuild that the loader makes. A thread of `ctx.compute` borrows them from its parent. */
+export function esbuild(): EsbuildCalls {
+  if (workerData === borrowerData)
+    return (borrowed ??= borrowedEsbuild(requireFrom(import.meta.url).resolve("esbuild")));
+  const own = ownEsbuild();
+  const { buildSync, transformSync } = own;
+  return { buildSync, transformSync, bundle: (options, hooks) => bundleWith(own, options, hooks) };
 }
 
 export function ownEsbuild(): typeof Esbuild {

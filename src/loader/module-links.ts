@@ -16,15 +16,12 @@ export interface ModuleLinks {
   readonly links: readonly Link[];
   /** The local names, by the names under which they are exported. */
   readonly exports: ReadonlyMap<string, string>;
-  /**
-   * The code without these statements, and with `importName` in place of each `import()`. All else
-   * keeps its line and column.
-   */
+  /** The code without these statements. */
   readonly body: string;
 }
 
 /** The function that replaces `import()`. Its name is as long as that keyword. */
-export const importName = "$load$";
+export const importName = "__load";
 
 const specifier = /("(?:\\.|[^"\\])*"|[^\s,{}]+)(?: as ("(?:\\.|[^"\\])*"|[^\s,{}]+))?/g;
 
@@ -36,7 +33,6 @@ export function linksOf(code: string): ModuleLinks {
   const links: Link[] = [];
   let body = "";
   for (const { n: id = "", d: kind, s, e, ss: start } of imports) {
-    if (kind >= 0) body += code.slice(body.length, start) + importName;
     if (kind !== -1) continue;
     const isExportAll = code.startsWith("export", start);
     const clause = code.slice(start + "import".length, s - 1).replace(/from\s*$/, "");

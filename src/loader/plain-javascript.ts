@@ -1,82 +1,89 @@
 /**
- * Tells, before any code runs, whether Node.js can load a whole project by itself and finds the same
- * files as the compiler. Such a project starts without the compiler. In doubt, `NativeModules` decides
- * for each file.
+ * Tells, before any code runs and without the compiler, whether Node.js can load a file with all that
+ * it imports, and finds the same files as the compiler.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import path from "node:path";
+import { pathToFileURL } from "node:url";
 import { isModuleSyntax, lexed } from "./module-links.ts";
-import { declaredFormat, isLatticework, isOwn, isPath, needsCompiler } from "./project-files.ts";
+import {
+  declaredFormat,
+  isJavaScript,
+  isLatticework,
+  isOwn,
+  isPath,
+  needsCompiler,
+} from "./project-files.ts";
 import { requireFrom } from "../platform/node/require-from.ts";
 
 export interface PlainProject {
-  /** The user's files that the project may load. */
+  /** The first file, and the user's files that it may load. */
   readonly files: ReadonlySet<string>;
-  /** The first file and those that are imported lazily. Each must pass `linksNatively`. */
+  /** The first file and those that are loaded lazily, which `linksNatively` must try. */
   readonly roots: ReadonlySet<string>;
 }
 
-/** Returns `undefined` if one of the project's files may need the compiler. */
-export function plainProjectOf(entry: string): PlainProject | undefined {
-  const first = plainFileOf(entry, entry, true);
-  if (first === undefined) return undefined;
+export interface PlainImport {
+  /** Is `undefined` if the name is computed. */
+  readonly id: string | undefined;
+  readonly form: "static" | "dynamic" | "require";
+  /** The text of a static import up to the name of the module. */
+  readonly clause: string;
+  /** The file behind the import, or an empty text if only Node.js can tell. Modules of the platform have none. */
+  readonly file?: string | undefined;
+}
+
+/** Matches the end of a name that Node.js cannot import by itself, or only with an attribute. */
+const compiledName = /\.(?:[cm]?ts|[jt]sx|json)["'`]/;
+
+/** Returns `undefined` if one of the files may need the compiler. */
+export function plainProjectOf(
+  first: string,
+  importsOf = plainImportsOf,
+): PlainProject | undefined {
   const files = new Set([first]);
   const roots = new Set([first]);
-  for (const file of files) {
-    const imports = ownImportsOf(file);
+  for (const importer of files) {
+    const imports = importsOf(importer);
     if (imports === undefined) return undefined;
-    for (const { id, form } of imports) {
-      files.add(id);
-      if (form !== "dynamic") continue;
-      // Node.js imports JSON only with an attribute.
-      if (id.endsWith(".json")) return undefined;
-      roots.add(id);
+    for (const { file = "", form } of imports) {
+      if (file === "" || !isOwn(file)) continue;
+      files.add(file);
+      if (form !== "static") roots.add(file);
     }
   }
   return { files, roots };
 }
 
 /**
- * Whether Node.js finds a module's static imports and their names. None of them runs, because the
- * module that is imported before them throws. Each CommonJS file among them leaves an empty module in
- * the cache of `require`, in which Node.js runs it later.
+ * Whether Node.js finds the static imports of a project's ES modules, and their names. None of them runs,
+ * because the module that is imported before them throws. Each CommonJS file among them leaves an empty
+ * module in the cache of `require`, in which Node.js runs it later.
  */
-export async function linksNatively(url: string): Promise<boolean> {
-  return import(
-    dataUrlOf(`import "data:text/javascript,throw true"; import ${JSON.stringify(url)};`)
-  ).then(
-    () => false,
-    (thrown: unknown) => thrown === true,
-  );
+export async function linksNatively({ roots }: PlainProject): Promise<boolean> {
+  for (const root of roots) {
+    if (moduleExportsOf(root) === undefined) continue;
+    const code = `import "data:text/javascript,throw true"; import ${JSON.stringify(pathToFileURL(root).href)};`;
+    const url = `data:text/javascript,${encodeURIComponent(code)}`;
+    const thrown: unknown = await import(url).catch((error: unknown) => error);
+    if (thrown !== true) return false;
+  }
+  return true;
 }
 
-export function dataUrlOf(code: string): string {
-  return `data:text/javascript,${encodeURIComponent(code)}`;
+/** The names that a file exports itself, or `undefined` if it is no ES module. */
+export function moduleExportsOf(file: string): readonly string[] | undefined {
+  if (!/\.m?js$/.test(file)) return undefined;
+  const parsed = lexed(readFileSync(file, "utf8"));
+  const isModule =
+    declaredFormat(file) === "module" || (parsed !== undefined && isModuleSyntax(parsed));
+  return isModule ? (parsed?.[1].map(({ n: name }) => name) ?? []) : undefined;
 }
 
-/** The arguments of the calls of `require` in a file. A computed one is `undefined`. */
-export function requiredBy(source: string): readonly (string | undefined)[] {
-  return [...source.matchAll(/(?<![\w$.])require\((?:(["'])([^"']+)\1\))?/g)].map(([, , id]) => id);
-}
-
-interface Import {
-  readonly id: string;
-  readonly form: "static" | "dynamic" | "require";
-}
-
-/** Lists the user's files that a file imports, by their paths, unless an import needs the compiler. */
-function ownImportsOf(file: string): readonly Import[] | undefined {
-  const all = file.endsWith("js") ? importsOf(file) : [];
-  const found = all
-    ?.filter(({ id }) => !isBuiltin(id) && !isLatticework(id))
-    .map(({ id, form }) => ({ id: plainFileOf(id, file, form !== "require"), form }));
-  if (found?.every((each): each is Import => each.id !== undefined) !== true) return undefined;
-  return found.filter(({ id }) => id !== "" && isOwn(id));
-}
-
-/** Lists a file's imports, or returns `undefined` if one is computed or the file mixes both formats. */
-function importsOf(file: string): readonly Import[] | undefined {
+/** Lists a file's imports, or returns `undefined` if the file or one of them needs the compiler. */
+export function plainImportsOf(file: string): readonly PlainImport[] | undefined {
+  if (!isJavaScript(file)) return [];
   const source = readFileSync(file, "utf8");
   const parsed = lexed(source);
   if (parsed === undefined) return undefined;
@@ -88,37 +95,58 @@ function importsOf(file: string): readonly Import[] | undefined {
       : format === "module" && /\bexports\b|\brequire\(/.test(source)
   )
     return undefined;
-  const all = [
-    ...parsed[0]
-      .filter(({ d }) => d !== -2)
-      .map(({ n, d }) => ({ id: n, form: d < 0 ? "static" : "dynamic" })),
-    ...(isModule ? [] : requiredBy(source)).map((id) => ({ id, form: "require" })),
-  ];
-  return all.every((each): each is Import => each.id !== undefined) ? all : undefined;
+  const imports = parsed[0]
+    .filter(({ d }) => d !== -2)
+    .map(({ n: id, d, ss, s }): PlainImport =>
+      d < 0
+        ? { id, form: "static", clause: source.slice(ss, s) }
+        : { id, form: "dynamic", clause: "" },
+    );
+  // A computed name is left to Node.js, unless the file shows that it may be one for the compiler.
+  if (imports.some(({ id }) => id === undefined) && compiledName.test(source)) return undefined;
+  for (const [, , id] of isModule ? [] : source.matchAll(/(?<![\w$.])require\((["'])([^"']+)\1\)/g))
+    imports.push({ id, form: "require", clause: "" });
+  const found: PlainImport[] = [];
+  for (const each of imports) {
+    const { id, form } = each;
+    const target =
+      id === undefined || isBuiltin(id) || isLatticework(id) ? null : plainFileOf(id, file, form);
+    if (target === undefined) return undefined;
+    found.push({ ...each, file: target ?? undefined });
+  }
+  return found;
 }
 
 /** Whether an ES module uses a name of CommonJS that it neither declares nor tests for. */
 function lacksNames(source: string): boolean {
-  const used = new Set(source.match(/(?<![\w$.])(?:require(?=\()|__dirname|__filename)/g));
+  const code = source.replace(/^\s*(?:\/\/|\/?\*).*/gm, "");
+  const used = new Set(code.match(/(?<![\w$.])(?:require(?=\()|__dirname|__filename)/g));
   return [...used].some(
-    (name) => !new RegExp(String.raw`\b${name}\s*=[^=]|typeof ${name}`).test(source),
+    (name) => !new RegExp(String.raw`\b${name}\s*=[^=]|typeof ${name}`).test(code),
   );
 }
 
 /**
- * The file that Node.js loads for an import, or `undefined` if the compiler may be needed. It is
- * empty for a package that only `import` can resolve.
+ * The file that Node.js loads for an import, or `undefined` if the compiler may be needed. It is empty
+ * for a package that only `import` can resolve, and for what only the user's own hooks may know.
  */
-function plainFileOf(id: string, importer: string, needsFullName: boolean): string | undefined {
+export function plainFileOf(
+  id: string,
+  importer: string,
+  form: PlainImport["form"],
+): string | undefined {
   try {
     const file = requireFrom(importer).resolve(id);
-    if (needsCompiler(file) || !/\.(?:[cm]?js|json|node)$/.test(file)) return undefined;
+    if (needsCompiler(file)) return undefined;
+    // Node.js imports JSON only with an attribute, which `linksNatively` cannot see in an `import()`.
+    const isKnown = isJavaScript(file) || (form !== "dynamic" && /\.(?:json|node)$/.test(file));
+    if (!isKnown && form !== "static") return undefined;
     const isFullName = path.extname(id) === path.extname(file);
     if (isFullName || !isPath(id)) return file;
     const hasSource = [".ts", ".tsx"].some((end) => existsSync(file.replace(/\.\w+$/, end)));
-    return needsFullName || hasSource ? undefined : file;
+    return form !== "require" || hasSource ? undefined : file;
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    return needsFullName && code === "ERR_PACKAGE_PATH_NOT_EXPORTED" ? "" : undefined;
+    const isHidden = (error as NodeJS.ErrnoException).code === "ERR_PACKAGE_PATH_NOT_EXPORTED";
+    return form === "static" || (form === "dynamic" && isHidden) ? "" : undefined;
   }
 }

@@ -1,9 +1,7 @@
-/**
- * Compiles a user's files with esbuild. `dev`, `start`, `ctx.compute` and `deploy` all ask this class,
- * so they run the same code. It is synchronous, because `require` is.
- */
+/** Compiles a user's files one by one, each with its own settings, for the bundles of all commands. */
 import { readFileSync } from "node:fs";
 import path from "node:path";
+import type { BuildOptions } from "esbuild";
 import type { TsConfigJson, TsConfigResult } from "get-tsconfig";
 import { freeNames, hasRenamed, withoutNameHelper } from "./code-names.ts";
 import { withDecoratorMetadata } from "./decorator-metadata.ts";
@@ -11,18 +9,20 @@ import { attempt, compileError, projectOptions } from "./esbuild-options.ts";
 import { esbuild } from "./load-esbuild.ts";
 import { linksOf } from "./module-links.ts";
 import { ProjectConfigs } from "./project-configs.ts";
-import { isOwn, needsCompiler } from "./project-files.ts";
+import { isOwn } from "./project-files.ts";
 import { ProjectResolver } from "./project-resolver.ts";
 
 /** The helper into which esbuild compiles decorators if nothing is configured. */
 const decorates = /\b__decorateElement\(/;
 
 export interface CompiledFile {
-  /** JavaScript, with its source map unless it is the file's own text. */
+  /** JavaScript, with its source map. */
   readonly code: string;
   /** A `mixed` file has `import` statements, but assigns `module.exports`. */
   readonly format: "module" | "commonjs" | "mixed";
 }
+
+type CompileOptions = Pick<BuildOptions, "define" | "keepNames">;
 
 export class ProjectCompiler {
   readonly configs: ProjectConfigs;
@@ -44,8 +44,7 @@ export class ProjectCompiler {
    * Compiles one file as its configuration says. Its syntax decides whether it is an ES module.
    * @throws Error that names the line that cannot be compiled
    */
-  compile(file: string): CompiledFile {
-    if (/\.(?:txt|css)$/.test(file)) return asAsset(file);
+  compile(file: string, more: CompileOptions = {}): CompiledFile {
     const [project] = this.configs.of(file);
     const options = project?.config.compilerOptions ?? {};
     const source = readFileSync(file, "utf8");
@@ -53,9 +52,12 @@ export class ProjectCompiler {
       warn: this.#warn,
       resolver: this.resolver,
     });
-    let compiled = compiledFrom(file, contents, tsconfigOf(project));
+    let compiled = compiledFrom(file, contents, { ...more, tsconfigRaw: tsconfigOf(project) });
     if (this.#lacksReact(file, compiled.code, options))
-      compiled = compiledFrom(file, contents, tsconfigOf(project, { jsx: "react-jsx" }));
+      compiled = compiledFrom(file, contents, {
+        ...more,
+        tsconfigRaw: tsconfigOf(project, { jsx: "react-jsx" }),
+      });
     // A decorator that is called as the other kind may do nothing, without any error.
     if (
       project === undefined &&
@@ -81,13 +83,16 @@ export class ProjectCompiler {
   }
 }
 
-function compiledFrom(file: string, contents: string, tsconfigRaw: string): CompiledFile {
-  const build = (format?: "esm", keepNames = false): { code: string; isModule: boolean } => {
+function compiledFrom(file: string, contents: string, options: BuildOptions): CompiledFile {
+  const build = (
+    format?: "esm",
+    keepNames = options.keepNames ?? false,
+  ): { code: string; isModule: boolean } => {
     const { outputFiles, metafile } = esbuild().buildSync({
+      ...options,
       ...projectOptions,
       absWorkingDir: path.dirname(file),
       stdin: { contents, sourcefile: path.basename(file), loader: "default", resolveDir: "." },
-      tsconfigRaw,
       ...(format && { format }),
       keepNames,
       supported: { "import-meta": true, "import-attributes": true },
@@ -108,13 +113,7 @@ function compiledFrom(file: string, contents: string, tsconfigRaw: string): Comp
   const asScript = attempt(() => build());
   if ("errors" in asScript) throw compileError(file, "errors" in asModule ? asModule : asScript);
   if (linksOf(asScript.code).links.length > 0) return { code: asScript.code, format: "mixed" };
-  return { code: needsCompiler(file) ? asScript.code : contents, format: "commonjs" };
-}
-
-/** Gives a text or a style sheet the value that the bundler gives it. */
-function asAsset(file: string): CompiledFile {
-  const value = file.endsWith(".txt") ? readFileSync(file, "utf8") : {};
-  return { code: `module.exports = ${JSON.stringify(value)};`, format: "commonjs" };
+  return { code: asScript.code, format: "commonjs" };
 }
 
 /** The configuration with which esbuild compiles a file. */

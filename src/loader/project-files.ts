@@ -30,6 +30,16 @@ export function isJavaScript(file: string): boolean {
   return /\.[cm]?js$/.test(file);
 }
 
+/** Whether a file is a text or a style sheet, which only a bundler can import. */
+export function isAsset(file: string): boolean {
+  return /\.(?:txt|css)$/.test(file);
+}
+
+/** The path of a file without the query of its import, as in `./a.ts?2`. */
+export function withoutQuery(key: string): string {
+  return key.replace(/(?<=\.\w+)\?[^]*/, "");
+}
+
 /** The module format that a file's extension or else the nearest `package.json` declares, if any. */
 export function declaredFormat(file: string): string | undefined {
   if (/\.m[jt]s$/.test(file)) return "module";

@@ -30,6 +30,8 @@ export class ProjectResolver {
   readonly #warn: (warning: string) => void;
   /** The files that have been found, by the import and the way in which it was looked up. */
   readonly #found = new Map<string, string>();
+  /** The latest result of each import. One that has led nowhere is looked up again. */
+  readonly #resolved = new Map<string, Resolution>();
   /** What runs for each file that imports have led to: the file itself, or its source. */
   readonly #chosen = new Map<string, string>();
 
@@ -43,6 +45,17 @@ export class ProjectResolver {
    * @throws Error if an import names both an alias and an installed package
    */
   resolve(ids: readonly string[], importer: string, kind: ImportKind): readonly Resolution[] {
+    const keyOf = (id: string): string => `${kind} ${importer} ${id}`;
+    const open = ids.filter((id) => this.#resolved.get(keyOf(id))?.file === undefined);
+    for (const [at, each] of (open.length === 0
+      ? []
+      : this.#lookUp(open, importer, kind)
+    ).entries())
+      this.#resolved.set(keyOf(open[at]!), each);
+    return ids.map((id) => this.#resolved.get(keyOf(id))!);
+  }
+
+  #lookUp(ids: readonly string[], importer: string, kind: ImportKind): readonly Resolution[] {
     const find = (some: readonly string[], options: FindOptions): Found =>
       this.#find(some, importer, kind, options);
     const projects = this.#configs.of(importer);

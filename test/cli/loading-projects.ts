@@ -437,7 +437,7 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
       "main.ts": rate,
       ...workspace({ exports: "./dist/rate.js" }),
       "rates/dist/package.json": esm["package.json"],
-      "rates/dist/rate.js": "export const rate = 16;",
+      "rates/dist/rate.js": `export const rate = 16; throw new Error("an old build");`,
       ...config({ paths: { rates: ["./rates/source.ts"] } }),
     },
     [19],
