@@ -74,6 +74,8 @@ function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const place = error.stack
     ?.split("\n")
-    .find((line) => /^\s+at (?!.*(?:node:|file:|node_modules|<anonymous>\)))/.test(line));
+    .find((line) =>
+      /^\s+at (?!.*(?:node:|file:|node_modules|\.bundle-\d|<anonymous>\)))/.test(line),
+    );
   return place === undefined ? error.message : `${error.message}\n${place}`;
 }

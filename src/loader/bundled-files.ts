@@ -111,7 +111,8 @@ export class BundledFiles {
   }
 }
 
-function urlOf(key: string): string {
+/** What the `import()` of Node.js takes for a key. */
+export function urlOf(key: string): string {
   const file = withoutQuery(key);
   return path.isAbsolute(key) ? pathToFileURL(file).href + key.slice(file.length) : key;
 }

@@ -1,8 +1,9 @@
 /** Makes a bundle refuse the import of a value that is missing, which the bundler often lets pass. */
+import { isBuiltin } from "node:module";
 import path from "node:path";
-import { linksOf } from "./module-links.ts";
+import { lexed, linksOf } from "./module-links.ts";
 import type { CompiledFile } from "./project-compiler.ts";
-import { needsCompiler } from "./project-files.ts";
+import { isLatticework, needsCompiler } from "./project-files.ts";
 import type { ProjectResolver } from "./project-resolver.ts";
 import { mayPassOnType } from "./type-exports.ts";
 
@@ -30,7 +31,16 @@ export function checkedSource(
   const checks = format === "commonjs" ? "" : checksOf(file, code, resolver) + mark;
   // The loader of TypeScript tolerates the re-export of a type.
   const loader = needsCompiler(file) ? "ts" : "default";
-  return { contents: code.replace(idleAttributes, "$1;") + checks, loader };
+  const contents = withAwaitedStars(code.replace(idleAttributes, "$1;"));
+  return { contents: contents + checks, loader };
+}
+
+/** Imports the source of each `export *` first, because a lazy module would not wait for it otherwise. */
+function withAwaitedStars(code: string): string {
+  const starts = new Set(lexed(code)?.[0].map(({ ss: start }) => start));
+  return code.replace(/^export \* from (".*");$/gm, (statement, id: string, start: number) =>
+    starts.has(start) ? `import ${id}; ${statement}` : statement,
+  );
 }
 
 /**
@@ -42,7 +52,7 @@ function checksOf(file: string, code: string, resolver: ProjectResolver): string
   const links = parts.links.filter(({ type }) => type !== "text" && type !== "bytes");
   // One request for all imports saves one for each.
   resolver.resolve(
-    links.map(({ id }) => id),
+    links.map(({ id }) => id).filter((id) => !isBuiltin(id) && !isLatticework(id)),
     file,
     "import",
   );
@@ -55,9 +65,7 @@ function checksOf(file: string, code: string, resolver: ProjectResolver): string
       return `\n${statement} ${needs}($${local}$, ${JSON.stringify(problem)});`;
     }),
   );
-  // In a module that is imported lazily, the bundler does not wait for the source of an `export *`.
-  const stars = links.filter(({ isExportAll }) => isExportAll);
-  return [...checks, ...stars.map(({ id }) => `\nimport ${JSON.stringify(id)};`)].join("");
+  return checks.join("");
 }
 
 /**

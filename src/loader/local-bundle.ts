@@ -3,7 +3,7 @@
  * are: it leaves packages out, and each file keeps its own `import.meta`, `import()` and `require`.
  */
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
 import { bundleOptions, cyclesPrelude, outputOf, problemsOf, type Built } from "./bundle.ts";
@@ -68,11 +68,11 @@ export async function localBundle(request: Import, project: Project): Promise<Lo
     .map(([input, { format }]) => ({ key: path.resolve(input), isModule: format === "esm" }))
     .filter(({ key }) => bundler.sources.has(withoutQuery(key)));
   const { code, mapComment } = outputOf(await bundler.build(files));
-  // Instead of importing each ES module, the bundle hands over its function and its exports.
-  const handing = code.replace(
-    /^(latticeworkHost\.add\().*?(init_\w+)\(\).* (\w+)\)+;$/gm,
-    "$1$2, $3);",
-  );
+  const handing = code
+    // Instead of importing each ES module, the bundle hands over its function and its exports.
+    .replace(/^(latticeworkHost\.add\().*?(init_[\w$]+)\(\).* ([\w$]+)\)+;$/gm, "$1$2, $3);")
+    // esbuild names that function after its file, which would then stand twice in a stack frame.
+    .replace(/^(var \S+ = __(?:esm|commonJS)\d*\(\{\n {2}(?:async )?)".*"\(/gm, '$1""(');
   return {
     name,
     code: handing + mapComment,
@@ -232,17 +232,38 @@ class LocalBundler {
       ...lackedNames(file),
     };
     const { code, format } = compiler.compile(file, { define, keepNames });
-    // The bundler follows only a plain `require`. The spaces keep the source map right.
-    const calls = new RegExp(String.raw`\(0, ${define.require}\)(?=\(("[^"\\]*")\))`, "g");
-    const followed = code.replace(calls, (call, quoted: string) =>
-      this.#project.mustBundle(quoted.slice(1, -1), file) ? "require".padEnd(call.length) : call,
-    );
+    const followed = this.#withFollowedRequires(code, file, `(0, ${define.require})`);
     const load = `function ${importName}(id, options) { return ${scope}.import(id, options); }`;
     return checkedSource(
       file,
       { code: `${withImportName(followed)}\n${load}`, format },
       compiler.resolver,
     );
+  }
+
+  /**
+   * Lets the bundler see the calls of `require` that lead to files which only a bundle can run. As
+   * under `deploy`, `require("./texts/" + name)` stands for the files in that folder.
+   * @param callee what the compiler has made of the name `require`
+   */
+  #withFollowedRequires(code: string, file: string, callee: string): string {
+    const mustBundle = (id: string): boolean => this.#project.mustBundle(id, file);
+    const [first, ...calls] = code.split(callee);
+    const candidates = calls.flatMap((call) => {
+      const start = /^\(["`](\.\.?\/[^"`$]+\/)(?:\$\{|" \+)/.exec(call)?.[1];
+      const folder = path.resolve(file, "..", start ?? "");
+      if (start === undefined || !existsSync(folder)) return [];
+      return readdirSync(folder).flatMap((name) => (name.endsWith(".d.ts") ? [] : start + name));
+    });
+    const followed = calls.map((call) => {
+      const id = /^\("([^"\\]*)"\)/.exec(call)?.[1];
+      // The spaces keep the source map right.
+      return (id !== undefined && mustBundle(id) ? "require".padEnd(callee.length) : callee) + call;
+    });
+    const unused = candidates
+      .filter(mustBundle)
+      .map((id) => `\n() => require(${JSON.stringify(id)});`);
+    return [first, ...followed, ...unused].join("");
   }
 }
 

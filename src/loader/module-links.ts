@@ -7,7 +7,6 @@ export interface Link {
   readonly id: string;
   /** The imported names, by the local names that they get. A namespace has the name `*`. */
   readonly names: ReadonlyMap<string, string>;
-  readonly isExportAll: boolean;
   /** The attribute `type`, such as `json`. */
   readonly type: string | undefined;
 }
@@ -39,7 +38,7 @@ export function linksOf(code: string): ModuleLinks {
     attributes.lastIndex = e + 1;
     const [, type] = attributes.exec(code)!;
     const end = attributes.lastIndex;
-    links.push({ id, names: isExportAll ? new Map() : importedNames(clause), isExportAll, type });
+    links.push({ id, names: isExportAll ? new Map() : importedNames(clause), type });
     body += code.slice(body.length, start) + blanked(code.slice(start, end));
   }
   body += code.slice(body.length);

@@ -1,6 +1,7 @@
 /** Decides which files a bundle leaves to Node.js: packages, and JavaScript that Node.js runs as a bundle would. */
 import { readFileSync } from "node:fs";
 import path from "node:path";
+import { requireFrom } from "../platform/node/require-from.ts";
 import type { Project, Target } from "./local-bundle.ts";
 import {
   moduleExportsOf,
@@ -10,7 +11,14 @@ import {
   type PlainImport,
   type PlainProject,
 } from "./plain-javascript.ts";
-import { isAsset, isJavaScript, isOwn, needsCompiler, withoutQuery } from "./project-files.ts";
+import {
+  isAsset,
+  isJavaScript,
+  isLatticework,
+  isOwn,
+  needsCompiler,
+  withoutQuery,
+} from "./project-files.ts";
 
 /** Matches the uses of `import.meta` that may read `env`, which only a bundle has. */
 const unknownMeta = /\bimport\.meta(?!\.(?:url|dirname|filename|resolve|main)\b)/;
@@ -87,8 +95,9 @@ export class NativeFiles {
         : { ...each, file: resolver.fileOf(each.id!, file, kind) };
     });
     const dependsOnBundle = ({ id, form, clause, file: target }: PlainImport): boolean =>
+      // Node.js cannot reload what it imports, and a computed name may stand for a bundled file.
       (form === "dynamic" && (this.#isReloaded || (id === undefined && !isModule))) ||
-      this.#provided.has(id ?? "") ||
+      (this.#provided.has(id ?? "") && !findsThisPackage(id!, file)) ||
       (target !== undefined && needsBundle(target)) ||
       // Node.js finds only some names of CommonJS, and does not follow later assignments.
       (/[*{]/.test(clause) && isJavaScript(target ?? "") && this.#exportsOf(target!) === undefined);
@@ -98,6 +107,16 @@ export class NativeFiles {
   #exportsOf(file: string): readonly string[] | undefined {
     if (!this.#exports.has(file)) this.#exports.set(file, moduleExportsOf(file));
     return this.#exports.get(file);
+  }
+}
+
+/** Whether Node.js resolves an import to the running copy of this package. */
+function findsThisPackage(id: string, importer: string): boolean {
+  try {
+    const [theirs, own] = [importer, import.meta.url].map((each) => requireFrom(each).resolve(id));
+    return isLatticework(id) && theirs === own;
+  } catch {
+    return false;
   }
 }
 

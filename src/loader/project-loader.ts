@@ -7,7 +7,7 @@ import { isBuiltin } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { requireFrom } from "../platform/node/require-from.ts";
-import { BundledFiles, type Exports, type Init } from "./bundled-files.ts";
+import { BundledFiles, urlOf, type Exports, type Init } from "./bundled-files.ts";
 import {
   assetTypeOf,
   localBundle,
@@ -17,7 +17,14 @@ import {
 } from "./local-bundle.ts";
 import { NativeFiles } from "./native-files.ts";
 import { ProjectCompiler } from "./project-compiler.ts";
-import { isLatticework, isOwn, isPath, serverOnly, withoutQuery } from "./project-files.ts";
+import {
+  isLatticework,
+  isOwn,
+  isPath,
+  needsCompiler,
+  serverOnly,
+  withoutQuery,
+} from "./project-files.ts";
 import { importAdvice, type ImportKind } from "./project-resolver.ts";
 
 export interface LoaderOptions {
@@ -90,6 +97,10 @@ export class ProjectLoader implements Project {
   }
 
   async #bundle(request: Import): Promise<(waiter: Init) => Promise<Exports>> {
+    const { way, key } = await this.find(request, "lazy");
+    // An ES module of Node.js needs no bundle around it.
+    if (way === "imported" && path.isAbsolute(key) && !this.#bundled.has(key))
+      return () => import(urlOf(key)) as Promise<Exports>;
     const bundle = await localBundle(request, this);
     return this.#bundled.add(bundle, request.importer, (file) => this.#scopeOf(file));
   }
@@ -150,11 +161,12 @@ export class ProjectLoader implements Project {
       (options === undefined ? fileOf(id, "require") : undefined) ?? installed.resolve(id, options);
     const require = (id: string): unknown => {
       // The bundler works in the background, for which `require` cannot wait.
-      if (this.mustBundle(id, importer))
+      const key = this.#keyOf(id, importer, "require") ?? id;
+      if (needsCompiler(key) && !this.#bundled.has(key))
         throw new Error(
           `${importer}: "${id}" needs the compiler, so require it by a fixed name, or use await import()`,
         );
-      return this.#bundled.require(this.#keyOf(id, importer, "require") ?? id, installed);
+      return this.#bundled.require(key, installed);
     };
     const dirname = path.dirname(importer);
     return {

@@ -1,4 +1,4 @@
-/** Finds the files behind a user's imports, with esbuild. It is synchronous, because `require` is. */
+/** Finds the files behind a user's imports, with esbuild. It is synchronous, because `require.resolve` is. */
 import { existsSync, realpathSync, statSync } from "node:fs";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
@@ -47,11 +47,8 @@ export class ProjectResolver {
   resolve(ids: readonly string[], importer: string, kind: ImportKind): readonly Resolution[] {
     const keyOf = (id: string): string => `${kind} ${importer} ${id}`;
     const open = ids.filter((id) => this.#resolved.get(keyOf(id))?.file === undefined);
-    for (const [at, each] of (open.length === 0
-      ? []
-      : this.#lookUp(open, importer, kind)
-    ).entries())
-      this.#resolved.set(keyOf(open[at]!), each);
+    const found = open.length === 0 ? [] : this.#lookUp(open, importer, kind);
+    for (const [at, each] of found.entries()) this.#resolved.set(keyOf(open[at]!), each);
     return ids.map((id) => this.#resolved.get(keyOf(id))!);
   }
 

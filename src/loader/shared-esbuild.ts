@@ -95,7 +95,7 @@ export function borrowedEsbuild(esbuildPath: string): EsbuildCalls {
     Atomics.store(isAnswered, 0, 0);
     own.postMessage(call);
     // A late notice of the previous answer may end a wait early.
-    // eslint-disable-next-line no-restricted-properties -- `require` is synchronous, and this thread serves no calls
+    // eslint-disable-next-line no-restricted-properties -- `require.resolve` is synchronous, and this thread serves no calls
     while (Atomics.load(isAnswered, 0) === 0) Atomics.wait(isAnswered, 0, 0);
     return resultOf(receiveMessageOnPort(own)!.message as Answer);
   };

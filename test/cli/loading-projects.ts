@@ -558,6 +558,41 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     [119],
   ],
+  "a barrel that passes on an ES package": [
+    {
+      "main.ts": `export * from "shop";`,
+      "node_modules/shop/package.json": `{ "exports": "./main.mjs" }`,
+      "node_modules/shop/main.mjs": "export const functions = [1];",
+    },
+    [1],
+  ],
+  "a lazy import that shares a variable with its importer": [
+    {
+      "main.ts": `import { raise } from "./count.ts"; const { read } = await import("./late.ts"); raise();
+        export const functions = [read()];`,
+      "late.ts": `import { count } from "./count.ts"; export const read = () => count;`,
+      "count.ts": "export let count = 0; export const raise = () => (count += 1);",
+      ...esm,
+    },
+    [1],
+  ],
+  "classes and functions with the same names in two files": [
+    {
+      "main.ts": `import * as a from "./a"; import * as b from "./b";
+        export const functions = [a.Row, b.Row, a.read, b.read].map(({ name }) => name);`,
+      "a.ts": "export class Row {} export const read = () => 1;",
+      "b.ts": "export class Row {} export const read = () => 2;",
+    },
+    ["Row", "Row", "read", "read"],
+  ],
+  "a require of a computed name in a fixed folder": [
+    {
+      "main.ts": `export const functions = ["de", "en"].map((name) => require("./texts/" + name).yes);`,
+      "texts/de.ts": `export const yes: string = "ja";`,
+      "texts/en.json": `{ "yes": "yes" }`,
+    },
+    ["ja", "yes"],
+  ],
   "a module that is imported twice at once": [
     {
       "main.ts": `const both = await Promise.all([1, 2].map(async () => (await import("./tax.js")).runs));

@@ -276,6 +276,26 @@ test("start does not run a file again for a module that is missing everywhere", 
   assert.equal(readFileSync(`${file}.log`, "utf8"), "ran");
 });
 
+test("a require of TypeScript by a fully computed name is refused with advice", async () => {
+  const files = {
+    "main.ts": `export const functions = require(["./a.ts"][0]);`,
+    "a.ts": "export {};",
+  };
+  for (const way of [ways.dev, ways.start])
+    assert.match(JSON.stringify(await way([project(files)])), /a\.ts.* or use await import\(\)/);
+});
+
+test("dev runs a CommonJS file once, although a plug-in with a computed name requires it", async () => {
+  const file = project({
+    "main.cjs": `exports.functions = [require("./shared.cjs") === require(["./plugin.cjs"][0])];`,
+    "plugin.cjs": `module.exports = require("./shared.cjs");`,
+    "shared.cjs": `require("latticework");`,
+    "node_modules/.keep": "",
+  });
+  symlinkSync(repositoryRoot, path.join(file, "../node_modules/latticework"));
+  assert.deepEqual(await ways.dev([file]), [{ value: [true] }]);
+});
+
 test("a compiled file knows its place, and its stack traces name its lines", async () => {
   const file = project({
     "main.ts": `import { place } from "./deep/place"; export const functions = place;`,
@@ -288,7 +308,7 @@ test("a compiled file knows its place, and its stack traces name its lines", asy
   });
   const place = path.join(file, "../deep/place.ts");
   const value = [pathToFileURL(place).href, path.dirname(place), place, `${place}:5`];
-  assert.deepEqual(await ways.start([file]), [{ value }]);
+  for (const way of [ways.dev, ways.start]) assert.deepEqual(await way([file]), [{ value }]);
 });
 
 test("deploy names the line of a fault as it is written", async () => {
