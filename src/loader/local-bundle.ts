@@ -2,7 +2,6 @@
  * Builds the bundle for `dev`, `start` and `ctx.compute`. Unlike a deployed one, it runs where its files
  * are: it leaves packages out, and each file keeps its own `import.meta`, `import()` and `require`.
  */
-import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
@@ -124,7 +123,7 @@ class LocalBundler {
       load: (request: Esbuild.OnLoadArgs) => this.#load(request),
     };
     try {
-      return (await esbuild().bundle(options, hooks)) as Built;
+      return await esbuild().bundle(options, hooks);
     } catch (error) {
       const { errors } = error as Partial<Esbuild.BuildFailure>;
       throw errors === undefined ? error : new Error(problemsOf(errors, this.sources).join("\n"));
@@ -219,8 +218,8 @@ class LocalBundler {
   #sourceOf(file: string, keepNames: boolean): Source {
     const { compiler } = this.#project;
     // Nodes compare the texts of functions, so this name must be the same on all of them.
-    const hash = createHash("sha256").update(path.relative(this.#request.importer, file));
-    const id = `f${hash.digest("hex").slice(0, 12)}`;
+    const place = path.relative(this.#request.importer, file);
+    const id = `f${place.replace(/\W|_/g, (sign) => `_${sign.charCodeAt(0).toString(36)}_`)}`;
     const scope = `latticeworkFiles.${id}`;
     this.scopes.set(id, file);
     const define = {

@@ -98,10 +98,13 @@ export class NativeFiles {
       // Node.js cannot reload what it imports, and a computed name may stand for a bundled file.
       (form === "dynamic" && (this.#isReloaded || (id === undefined && !isModule))) ||
       (this.#provided.has(id ?? "") && !findsThisPackage(id!, file)) ||
-      (target !== undefined && needsBundle(target)) ||
-      // Node.js finds only some names of CommonJS, and does not follow later assignments.
-      (/[*{]/.test(clause) && isJavaScript(target ?? "") && this.#exportsOf(target!) === undefined);
+      (target !== undefined && (needsBundle(target) || this.#namesCommonJs(clause, target)));
     return imports?.some(dependsOnBundle) === false ? imports : undefined;
+  }
+
+  /** Whether an import takes names from CommonJS. Node.js finds only some, and ignores later assignments. */
+  #namesCommonJs(clause: string, target: string): boolean {
+    return /[*{]/.test(clause) && isJavaScript(target) && this.#exportsOf(target) === undefined;
   }
 
   #exportsOf(file: string): readonly string[] | undefined {

@@ -83,7 +83,21 @@ export function moduleExportsOf(file: string): readonly string[] | undefined {
 
 /** Lists a file's imports, or returns `undefined` if the file or one of them needs the compiler. */
 export function plainImportsOf(file: string): readonly PlainImport[] | undefined {
-  if (!isJavaScript(file)) return [];
+  const imports = isJavaScript(file) ? writtenImportsOf(file) : [];
+  if (imports === undefined) return undefined;
+  const found: PlainImport[] = [];
+  for (const each of imports) {
+    const { id, form } = each;
+    const hasFile = id !== undefined && !isBuiltin(id) && !isLatticework(id);
+    const target = hasFile ? plainFileOf(id, file, form) : undefined;
+    if (hasFile && target === undefined) return undefined;
+    found.push({ ...each, file: target });
+  }
+  return found;
+}
+
+/** Lists a file's imports without resolving them, or returns `undefined` if its text needs the compiler. */
+function writtenImportsOf(file: string): readonly PlainImport[] | undefined {
   const source = readFileSync(file, "utf8");
   const parsed = lexed(source);
   if (parsed === undefined) return undefined;
@@ -106,15 +120,7 @@ export function plainImportsOf(file: string): readonly PlainImport[] | undefined
   if (imports.some(({ id }) => id === undefined) && compiledName.test(source)) return undefined;
   for (const [, , id] of isModule ? [] : source.matchAll(/(?<![\w$.])require\((["'])([^"']+)\1\)/g))
     imports.push({ id, form: "require", clause: "" });
-  const found: PlainImport[] = [];
-  for (const each of imports) {
-    const { id, form } = each;
-    const target =
-      id === undefined || isBuiltin(id) || isLatticework(id) ? null : plainFileOf(id, file, form);
-    if (target === undefined) return undefined;
-    found.push({ ...each, file: target ?? undefined });
-  }
-  return found;
+  return imports;
 }
 
 /** Whether an ES module uses a name of CommonJS that it neither declares nor tests for. */
@@ -137,10 +143,7 @@ export function plainFileOf(
 ): string | undefined {
   try {
     const file = requireFrom(importer).resolve(id);
-    if (needsCompiler(file)) return undefined;
-    // Node.js imports JSON only with an attribute, which `linksNatively` cannot see in an `import()`.
-    const isKnown = isJavaScript(file) || (form !== "dynamic" && /\.(?:json|node)$/.test(file));
-    if (!isKnown && form !== "static") return undefined;
+    if (!isLoadable(file, form)) return undefined;
     const isFullName = path.extname(id) === path.extname(file);
     if (isFullName || !isPath(id)) return file;
     const hasSource = [".ts", ".tsx"].some((end) => existsSync(file.replace(/\.\w+$/, end)));
@@ -149,4 +152,11 @@ export function plainFileOf(
     const isHidden = (error as NodeJS.ErrnoException).code === "ERR_PACKAGE_PATH_NOT_EXPORTED";
     return form === "static" || (form === "dynamic" && isHidden) ? "" : undefined;
   }
+}
+
+/** Whether Node.js may be able to load a file. `linksNatively` judges the static imports. */
+function isLoadable(file: string, form: PlainImport["form"]): boolean {
+  if (form === "static") return !needsCompiler(file);
+  // Node.js imports JSON only with an attribute, which `linksNatively` cannot see in an `import()`.
+  return isJavaScript(file) || (form === "require" && /\.(?:json|node)$/.test(file));
 }
