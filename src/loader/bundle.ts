@@ -75,13 +75,14 @@ function withModuleDefaults(output: string, { inputs }: Esbuild.Metafile): strin
 function withAwaitedCycles(output: string): string {
   const wrappers = /^var (init_\S+) = __esm\d*\(/gm;
   const names = new Set([...output.matchAll(wrappers)].map(([, name]) => name));
-  const pattern = new RegExp(String.raw`${wrappers.source}|^ {4}await (\S+)\(\);$`, "gm");
+  const pattern = new RegExp(String.raw`${wrappers.source}|^ {4}await (\S+)\(\);$|\x60`, "gm");
   let waiter: string | undefined;
   return output.replace(pattern, (match, wrapper: string | undefined, name: string) => {
-    waiter = wrapper ?? waiter;
-    const isImport =
-      wrapper === undefined && (names.has(name) || name.startsWith("latticeworkInit"));
-    return isImport ? `    await latticeworkAfter(${waiter!}, ${name});` : match;
+    // The imports of a module precede its own code, whose template literals must stay as they are.
+    waiter = match === "`" ? undefined : (wrapper ?? waiter);
+    if (waiter === undefined || wrapper !== undefined) return match;
+    const isImport = names.has(name) || name.startsWith("latticeworkInit");
+    return isImport ? `    await latticeworkAfter(${waiter}, ${name});` : match;
   });
 }
 
