@@ -99,6 +99,8 @@ function mechanismTotals(
   const totals: Record<string, number> = {
     takeovers: observer?.takeovers ?? 0,
     "owner changes": observer?.ownerChanges ?? 0,
+    "forks made": observer?.forks.madeCount ?? 0,
+    "forks merged": observer?.forks.mergedCount ?? 0,
     "entities with retired writers": observer?.retired.size ?? 0,
     "nodes damped after restarts": observer?.damped.size ?? 0,
     // Only the reads that the nodes made by themselves count.

@@ -31,6 +31,8 @@ const mechanisms = [
   "transactions wounded",
   "intents inherited",
   "intents discarded",
+  "forks made",
+  "forks merged",
   "fork commits merged",
   "tombstones reaped",
   "cold keys read",

@@ -69,6 +69,9 @@ export class Observer {
   /** Times a partition got another primary after the first. */
   takeovers = 0;
   ownerChanges = 0;
+  /** Times a copy began to hold commits of degraded service, and times it was rid of them all. */
+  readonly forks = { madeCount: 0, mergedCount: 0 };
+  readonly #forked = new WeakSet<Replica<Entity>>();
   /** The reads of cold keys that this observer has caused. */
   coldReadCount = 0;
   /** Entities some of whose writers are known to be retired. */
@@ -123,6 +126,7 @@ export class Observer {
     }
     for (const node of nodes) {
       this.#watchBounds(node);
+      this.#countForks(node);
       if (this.#lookCount % keyCheckLooks === 0) checkKeys(node);
       this.#watchClock(node, this.#learnCommitted(node));
     }
@@ -186,6 +190,17 @@ export class Observer {
       attempts.count <= limits.callsPerNodeMax &&
       outbox.depth <= limits.callsPerNodeMax;
     this.#violations.check("B1", within, () => `${node.identity.id} has ${busy}`);
+  }
+
+  #countForks(node: LatticeNode): void {
+    for (const [, replica] of node.parts.partitions.held()) {
+      if (replica.forkCommits === 0) {
+        if (this.#forked.delete(replica)) this.forks.mergedCount += 1;
+      } else if (!this.#forked.has(replica)) {
+        this.#forked.add(replica);
+        this.forks.madeCount += 1;
+      }
+    }
   }
 
   /** Before it is settled, a clock that is wrong hurts nobody: nothing has been stamped by it. */
