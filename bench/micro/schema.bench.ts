@@ -59,7 +59,7 @@ function turnsOn(days: TableKind<Day, number>, row: Day): Batch {
       const draft = new Draft({ entity, shape, writer, hybridTime: ++hybridTime });
       const rows = draft.live.days.range({ limit: rowCount });
       draft.live.days.set(rowCount, { ...whole, up: rows.length });
-      if (draft.unsaved?.length !== 0 || !entity.apply(draft.finish()!))
+      if (draft.unsaved !== undefined || !entity.apply(draft.finish()!))
         throw new Error("a turn did not write its row");
     }
     return Promise.resolve();

@@ -37,7 +37,6 @@ import {
   checkDefaults,
   checkFunctionOptions,
   checkStatelessOptions,
-  strictDefaults,
   withDefaults,
   type FunctionDefaults,
   type FunctionOptions,
@@ -127,8 +126,6 @@ export type Connections = Partial<Published<Readonly<Record<string, EventType>>,
   readonly follows?: readonly Subscription[];
   readonly documents?: DocumentSettings | undefined;
   readonly tasks?: Tasks;
-  /** Whether the function has state, but has not chosen `whenSplit`. */
-  readonly servesByDefault?: boolean;
 };
 
 export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = OtherParts<S, H, Q, I, E> & {
@@ -184,12 +181,10 @@ type Suggested<S> = FunctionParts<S, Handlers<S>, Nothing> & {
   tasks?: Tasks;
 };
 type NeedsState = Exclude<keyof Suggested<never>, keyof StatelessParts<never, never>>;
-type NoChecks = Readonly<Record<keyof ValueChecks<never, never, never, never, never>, unknown>>;
 
 /**
- * The argument of `defineFunction` for any function, with the further checks `C`. An index may
- * return a `V`. `P` are the names of the parts that are given, which tell whether there is a state
- * even if `S` is generic.
+ * The argument of `defineFunction` for any function. `P` are the names of the parts that are given,
+ * which tell whether there is a state even if `S` is generic.
  */
 type AnyParts<
   S,
@@ -203,25 +198,25 @@ type AnyParts<
   IndexName extends string,
   TaskName extends string,
   P extends string,
-  C extends NoChecks,
-  V,
 > = Omit<OtherParts<S, H, Q, I, E>, "state" | "queries" | "index"> & {
   /** The fields of the state, by name; there may be none. Leave it out for a stateless function. */
-  readonly state?: (NoInfer<C["state"]> & S) | undefined;
+  readonly state?: (NoInfer<ValueChecks<S, E, H, Q, T>["state"]> & S) | undefined;
   /**
    * The events that handlers may `ctx.emit`, by name. Each is a synchronous Standard Schema or
    * `event<Data>()`.
    */
-  readonly events?: NoInfer<C["events"]> & E;
+  readonly events?: NoInfer<ValueChecks<S, E, H, Q, T>["events"]> & E;
   /**
    * Long-running work that handlers may `ctx.start`. Declare it above `handlers`, so that its
    * inputs are typed.
    */
-  readonly tasks?: NoInfer<InputChecks<T> & C["tasks"]> &
+  readonly tasks?: NoInfer<InputChecks<T> & ValueChecks<S, E, H, Q, T>["tasks"]> &
     T &
     Each<TaskName, Run<NoInfer<TaskContext<E, HandlerName | QueryName>>>>;
   /** Operations that can change the state. They run one at a time per key. */
-  readonly handlers?: NoInfer<NameChecks<H> & InputChecks<H> & C["handlers"]> &
+  readonly handlers?: NoInfer<
+    NameChecks<H> & InputChecks<H> & ValueChecks<S, E, H, Q, T>["handlers"]
+  > &
     H &
     Each<
       HandlerName,
@@ -231,7 +226,7 @@ type AnyParts<
     >;
   /** Operations that only read. */
   readonly queries?:
-    | (NoInfer<NameChecks<Q, H> & InputChecks<Q> & C["queries"]> &
+    | (NoInfer<NameChecks<Q, H> & InputChecks<Q> & ValueChecks<S, E, H, Q, T>["queries"]> &
         Q &
         Each<QueryName, Run<"state" extends P ? QueryContextOf<S> : StatelessQueryContext>>)
     | undefined;
@@ -240,7 +235,8 @@ type AnyParts<
    * `client.total` aggregates.
    */
   readonly index?:
-    (I & Each<IndexName, (state: View<NoInfer<S>>) => NoInfer<V> | undefined>) | undefined;
+    | (I & Each<IndexName, (state: View<NoInfer<S>>) => NoInfer<IndexResult<S>> | undefined>)
+    | undefined;
 } & NamesOnly<P> &
   NoInfer<"state" extends P ? unknown : WithoutState>;
 
@@ -262,101 +258,9 @@ type Each<K extends string, M> = { readonly [Name in K]?: M } & Readonly<Record<
 /** A handler, query or task. If it takes too many inputs, its `ctx` still has the type `C`. */
 type Run<C> = (ctx: C, input: never, ...tooMany: never[]) => unknown;
 
-/** The checks of the handlers `H` and the queries `Q`, whose contexts are `HC` and `QC`. */
-type OperationChecks<H, Q, HC, QC> = {
-  readonly handlers?: (NoInfer<NameChecks<H>> & Readonly<Record<string, Run<HC>>>) | undefined;
-  readonly queries?: (NoInfer<NameChecks<Q, H>> & Readonly<Record<string, Run<QC>>>) | undefined;
-};
-
-/**
- * The type of `defineFunction.with({ strict: true })`. Its functions do not compile if their state,
- * events, inputs or results contain something that is not a value, such as a `Date` or a `Map`.
- */
-export interface StrictDefineFunction {
-  /** Returns a `defineFunction` that has further defaults, as `defineFunction.with` does. */
-  with(defaults: FunctionDefaults & { readonly strict: false }): DefineFunction;
-  with(defaults: FunctionDefaults): StrictDefineFunction;
-  /**
-   * Not for calls. A definition with a mistake gets the result of the first signature, and this
-   * result causes no further errors.
-   */
-  <const S extends Shape>(parts: Suggested<S>, neverGiven: never): Untyped;
-  /**
-   * Defines a function: its state, the handlers that change it and the queries that read it.
-   * @throws LatticeError `invalid_argument` that names what cannot be used and why.
-   */
-  <
-    const S extends Fields<S> = Stateless,
-    E extends Schemas<E> = Nothing,
-    H = Nothing,
-    Q = Nothing,
-    I = Nothing,
-    T = Tasks<E, never>,
-    HandlerName extends string = string,
-    QueryName extends string = never,
-    IndexName extends string = never,
-    TaskName extends string = never,
-    P extends string = never,
-  >(
-    parts: AnyParts<
-      S,
-      E,
-      H,
-      Q,
-      I,
-      T,
-      HandlerName,
-      QueryName,
-      IndexName,
-      TaskName,
-      P,
-      ValueChecks<S, E, H, Q, T>,
-      IndexResult<S>
-    >,
-  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
-    PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
-}
-
 export const operationsMax = 256;
 
 /** The type of `defineFunction`. */
-export interface DefineFunction {
-  /**
-   * Defines any function. The compiler tries this signature last, because it is declared apart, and
-   * reports only its errors. The others would object to parts that are right.
-   */
-  // eslint-disable-next-line @typescript-eslint/prefer-function-type -- it merges with the interface below
-  <
-    const S extends Fields<S> = Stateless,
-    E extends Schemas<E> = Nothing,
-    H = Nothing,
-    Q = Nothing,
-    I = Nothing,
-    T = Tasks<E, never>,
-    HandlerName extends string = string,
-    QueryName extends string = never,
-    IndexName extends string = never,
-    TaskName extends string = never,
-    P extends string = never,
-  >(
-    parts: AnyParts<
-      S,
-      E,
-      H,
-      Q,
-      I,
-      T,
-      HandlerName,
-      QueryName,
-      IndexName,
-      TaskName,
-      P,
-      NoChecks,
-      Indexable
-    >,
-  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
-    PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
-}
 export interface DefineFunction {
   /**
    * Returns a `defineFunction` that has other defaults for its options. A function can still set its
@@ -366,12 +270,11 @@ export interface DefineFunction {
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ whenSplit: "refuse" });
+   * const define = defineFunction.with({ acks: "durable" });
    * const seat = define({ state: { taken: crdt.flag() } });
-   * const likes = define({ whenSplit: "serve", state: { count: crdt.counter() } });
+   * const views = define({ acks: 1, state: { count: crdt.counter() } });
    * ```
    */
-  with(defaults: FunctionDefaults & { readonly strict: true }): StrictDefineFunction;
   with(defaults: FunctionDefaults): DefineFunction;
   /**
    * Not for calls. A definition with a mistake gets the result of the first signature, and this
@@ -379,79 +282,17 @@ export interface DefineFunction {
    */
   <const S extends Shape>(parts: Suggested<S>, neverGiven: never): Untyped;
   /**
-   * Defines a function without state: any node that receives a call runs it at once, concurrently
-   * with others.
-   * @throws LatticeError `invalid_argument` that names what cannot be used and why.
-   * @example
-   * ```ts
-   * import { defineFunction } from "latticework";
-   *
-   * const define = defineFunction.with({ strict: true });
-   * const greeter = define({
-   *   handlers: { greet: (ctx, name: string) => `Hello, ${name}!` },
-   * });
-   * ```
-   */
-  <H extends StatelessHandlers = Nothing, Q extends StatelessQueries = Nothing>(
-    parts: Omit<StatelessParts<H, Q>, "handlers"> & {
-      /** Operations with side effects. If a caller repeats a call, it runs twice. */
-      readonly handlers?: H & StatelessHandlers;
-    } & OperationChecks<H, Q, StatelessContext, StatelessQueryContext>,
-  ): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
-  /**
-   * Defines a function with events or tasks, or without handlers.
-   * This is a separate overload so that the plain one keeps
-   * the order of its type parameters. The handlers' type `H` has no constraint, because a constraint
-   * would fix the type of `ctx` before the tasks' type `T` is inferred.
-   * @throws LatticeError `invalid_argument` that names what cannot be used and why.
-   */
-  <
-    const S extends Shape,
-    E extends EventSchemas = Nothing,
-    H = Nothing,
-    Q extends Queries<S> = Nothing,
-    I extends Index<S, Indexable> = Nothing,
-    N extends string = never,
-    T extends Tasks<E, never> = Tasks<E, never>,
-    HandlerName extends string = string,
-    QueryName extends string = never,
-  >(
-    parts: OtherParts<S, H, Q, I, E> & {
-      /**
-       * The events that handlers may `ctx.emit`, by name. Each is a synchronous Standard Schema or
-       * `event<Data>()`.
-       */
-      readonly events?: E;
-      /**
-       * Long-running work that handlers may `ctx.start`. Declare it above `handlers`, so that its
-       * inputs are typed.
-       */
-      readonly tasks?: T &
-        Record<N, unknown> &
-        NoInfer<
-          Tasks<E, TaskContext<E, HandlerName | QueryName>> &
-            Readonly<Record<string, Run<TaskContext<E, HandlerName | QueryName>>>>
-        >;
-      /** Operations that can change the state. They run one at a time per key. */
-      readonly handlers?: H & Handlers<S, KnownEvents<E>, KnownTasks<N, T>> & Named<HandlerName>;
-      readonly queries?: Named<QueryName> | undefined;
-    } & OperationChecks<H, Q, ContextOf<S, KnownEvents<E>, KnownTasks<N, T>>, QueryContextOf<S>> &
-      (
-        | { readonly events: unknown }
-        | { readonly tasks: unknown }
-        | { readonly handlers?: undefined }
-      ),
-  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
-    PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
-  /**
-   * Defines a function: its state, the handlers that change it and the queries that read it.
+   * Defines a function: its state, the handlers that change it and the queries that read it. Without
+   * a state, any node that receives a call runs it at once, concurrently with others. A definition
+   * does not compile if its state, events, inputs or results contain something that is not a value,
+   * such as a `Date` or a `Map`.
    * @throws LatticeError `invalid_argument` that names what cannot be used and why.
    * @example
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const counter = define({
+   * const counter = defineFunction({
+   *   whenSplit: "serve", // additions merge, so both sides of a split network can take them
    *   state: { count: crdt.counter() },
    *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
    *   queries: { count: (ctx) => ctx.state.count.value },
@@ -459,18 +300,21 @@ export interface DefineFunction {
    * ```
    */
   <
-    const S extends Shape,
-    H extends Handlers<S> = Nothing,
-    Q extends Queries<S> = Nothing,
-    I extends Index<S, Indexable> = Nothing,
+    const S extends Fields<S> = Stateless,
+    E extends Schemas<E> = Nothing,
+    H = Nothing,
+    Q = Nothing,
+    I = Nothing,
+    T = Tasks<E, never>,
+    HandlerName extends string = string,
+    QueryName extends string = never,
+    IndexName extends string = never,
+    TaskName extends string = never,
+    P extends string = never,
   >(
-    parts: OtherParts<S, H, Q, I> & {
-      /** Operations that can change the state. They run one at a time per key. */
-      readonly handlers: H & Handlers<S>;
-      readonly events?: undefined;
-      readonly tasks?: undefined;
-    } & OperationChecks<H, Q, ContextOf<S, Nothing>, QueryContextOf<S>>,
-  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, Nothing, NoInfer<I>>;
+    parts: AnyParts<S, E, H, Q, I, T, HandlerName, QueryName, IndexName, TaskName, P>,
+  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
+    PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
 }
 
 /** Defines a function: its state, the handlers that change it and the queries that read it. */
@@ -490,7 +334,6 @@ function define(
     readonly onEdit?: unknown;
     readonly tasks?: unknown;
   },
-  strict: boolean,
 ): unknown {
   const given: unknown = parts;
   if (!isPlainObject(given)) {
@@ -526,25 +369,21 @@ function define(
     follows: checkFollows(handlers, parts.follows),
     documents: checkDocuments(state as Shape, parts),
     tasks: checkTasks(parts.tasks),
-    settings: Object.freeze(strict ? { ...settings, strict } : settings),
-    servesByDefault: !isStateless && parts.whenSplit === undefined,
+    // A function without state has no owners, so a split never keeps it from running.
+    settings: Object.freeze(isStateless ? { ...settings, whenSplit: "serve" } : settings),
   };
   return Object.freeze(definition);
 }
 
-function definerWith(defaults: FunctionDefaults): DefineFunction {
-  const { strict = false, ...options } = defaults;
-  const inForce = strict ? withDefaults(options, strictDefaults, true) : options;
+function definerWith(defaults: FunctionOptions): DefineFunction {
   const definer = (parts: unknown): unknown => {
     const all = isPlainObject(parts)
-      ? withDefaults(parts, inForce, parts["state"] !== undefined)
+      ? withDefaults(parts, defaults, parts["state"] !== undefined)
       : parts;
-    return define(all as never, strict);
+    return define(all as never);
   };
-  definer.with = (more: FunctionDefaults) => {
-    checkDefaults(more);
-    return definerWith(withDefaults(more, defaults, true));
-  };
+  definer.with = (more: FunctionDefaults) =>
+    definerWith(withDefaults(checkDefaults(more), defaults, true));
   return definer as DefineFunction;
 }
 

@@ -26,10 +26,11 @@ export interface FunctionOptions {
    */
   readonly strictAcks?: boolean | undefined;
   /**
-   * What calls do when a majority of the key's owners is unreachable. With `"serve"`, they run on
-   * the reachable copy, and their changes are merged later. With `"refuse"`, they fail with
-   * `unavailable`, so that no call takes effect twice.
-   * @default "serve"
+   * What calls do when a majority of the key's owners is unreachable. With `"refuse"`, they fail
+   * with `unavailable`, so that a rule such as "sell each seat once" always holds. With `"serve"`,
+   * they run on the reachable copy, and their changes are merged later. Choose that for carts, votes,
+   * documents and other state whose changes merge.
+   * @default "refuse"
    */
   readonly whenSplit?: WhenSplit | undefined;
   /**
@@ -44,12 +45,8 @@ export interface FunctionOptions {
    * @default true, but false if the cluster authenticates clients (`startNode({ auth })`)
    */
   readonly watchState?: boolean | undefined;
-  /**
-   * Whether a watched query also runs again when other keys that it has read, or the results of its
-   * searches, change. The queries of a function without state always do.
-   * @default false: it follows only its own key
-   */
-  readonly watchReads?: boolean | undefined;
+  /** Has no effect: a watched query always follows all that it has read. */
+  readonly watchReads?: true | undefined;
   /**
    * An entity expires this many milliseconds after its state last changed, 1 … ten years, and then
    * starts again with empty state. `ctx.expireIn` sets another time.
@@ -74,16 +71,8 @@ export interface FunctionOptions {
 
 /** The argument of `defineFunction.with`. */
 export interface FunctionDefaults extends FunctionOptions {
-  /**
-   * Chooses the safe defaults, and refuses common mistakes. A strict function
-   * - has `whenSplit: "refuse"` and `watchReads: true`, unless it sets them;
-   * - fails a call that changes a copy of its state without writing it back, or stores a field
-   *   instead of its value;
-   * - searches only with cursors that the cluster has encrypted;
-   * - does not compile if its state, inputs or results contain a `Date`, a `Map` or the like.
-   * @default false
-   */
-  readonly strict?: boolean | undefined;
+  /** Has no effect: every function is strict. */
+  readonly strict?: true | undefined;
 }
 
 /** A function's validated options, with defaults filled in. */
@@ -101,8 +90,6 @@ export interface FunctionSettings {
    * (`Registry.showsState`).
    */
   readonly watchState: boolean | undefined;
-  /** Whether watched queries follow all that they read; false if absent. */
-  readonly watchReads?: boolean | undefined;
   /** How long an entity lives after its last change; `undefined` means forever. */
   readonly ttlMs: number | undefined;
   readonly cache: boolean;
@@ -111,8 +98,6 @@ export interface FunctionSettings {
   readonly eventsKeptMs?: number | undefined;
   readonly version: number;
   readonly description: string;
-  /** Whether the function was defined with `strict`; false if absent. */
-  readonly strict?: boolean | undefined;
 }
 
 const descriptionLengthMax = 2_000;
@@ -135,10 +120,10 @@ const parts = {
 const rules = {
   acks: acksRule,
   strictAcks: { ...boolean, default: false },
-  whenSplit: { ...whenSplitRule, default: "serve" },
+  whenSplit: { ...whenSplitRule, default: "refuse" },
   deadlineMs: { ...milliseconds(limits.deadlineMsMax), default: limits.deadlineMsDefault },
   watchState: boolean,
-  watchReads: boolean,
+  watchReads: undefined,
   ttlMs: milliseconds(timerDelayMsMax),
   cache: { ...boolean, default: false },
   eventsKept: integer(0, limits.eventsKeptMax),
@@ -159,7 +144,6 @@ export type StatefulOption =
   | "strictAcks"
   | "whenSplit"
   | "watchState"
-  | "watchReads"
   | "ttlMs"
   | "cache"
   | "eventsKept"
@@ -178,7 +162,6 @@ const ofState: readonly (StatefulOption | StatefulPart)[] = [
   "strictAcks",
   "whenSplit",
   "watchState",
-  "watchReads",
   "ttlMs",
   "cache",
   "version",
@@ -195,30 +178,42 @@ export function checkFunctionOptions(options: FunctionOptions): FunctionSettings
     const what = `${early} is not available in this version of latticework: leave it out`;
     throw invalid("defineFunction", what);
   }
-  if ("strict" in options && options.strict !== undefined) {
-    const what = "strict is an option of with: use defineFunction.with({ strict: true })({ … })";
-    throw invalid("defineFunction", what);
-  }
-  const checked = checkOptions(
-    "defineFunction",
-    options,
-    { ...parts, ...rules },
-    "{ state, handlers }",
-  );
-  const { watchReads, ...others } = checked;
-  return watchReads === undefined ? others : checked;
+  checkRetired("defineFunction", options);
+  return checkOptions("defineFunction", options, { ...parts, ...rules }, "{ state, handlers }");
 }
 
 /**
- * Validates the argument of `defineFunction.with`.
+ * Validates the argument of `defineFunction.with`, and returns the options that have an effect.
  * @throws LatticeError `invalid_argument`
  */
-export function checkDefaults(defaults: FunctionDefaults): void {
-  checkOptions("defineFunction.with", defaults, { strict: boolean, ...rules }, "{ strict: true }");
+export function checkDefaults(defaults: FunctionDefaults): FunctionOptions {
+  const where = "defineFunction.with";
+  checkOptions(where, defaults, { strict: undefined, ...rules }, '{ acks: "durable" }');
+  checkRetired(where, defaults);
+  return withoutRetired(defaults);
 }
 
-/** The options that a strict function has unless it, or its `defineFunction.with`, sets them. */
-export const strictDefaults: FunctionOptions = { whenSplit: "refuse", watchReads: true };
+/** The options that can no longer be turned off, each with advice for code that tries to. */
+const retired = {
+  strict:
+    'every function is strict. Leave it out, and give whenSplit: "serve" to the functions that should serve on both sides of a split',
+  watchReads:
+    "a watched query always follows all that it has read. Leave it out, and call the query instead of watching it if it runs too often",
+};
+
+function checkRetired(where: string, options: FunctionDefaults): void {
+  for (const [name, advice] of Object.entries(retired)) {
+    const value: unknown = options[name as keyof typeof retired];
+    if (value !== undefined && value !== true)
+      throw invalid(where, `${name} cannot be turned off: ${advice}`);
+  }
+}
+
+/** Returns a copy of a definition or of defaults without the options that have no effect any more. */
+export function withoutRetired<T extends object>(options: T): T {
+  const kept = Object.entries(options).filter(([name]) => !Object.hasOwn(retired, name));
+  return Object.fromEntries(kept) as T;
+}
 
 /** The options that only `undefined` turns off, so that it must override their defaults. */
 const lifetimes = ["ttlMs", "eventsKeptMs"];

@@ -1,6 +1,6 @@
 /**
- * Finds the mistakes in a definition at compile time: names that a handle cannot have, and in a
- * strict function whatever is not a `Value`. A member with a mistake is required to be a `Mistake`,
+ * Finds the mistakes in a definition at compile time: names that a handle cannot have, and
+ * whatever is not a `Value`. A member with a mistake is required to be a `Mistake`,
  * which nothing is, so the compiler reports that member and prints the text.
  */
 import type { Arguments, Result } from "./calling/operation-types.ts";

@@ -4,11 +4,7 @@
  *
  * @module
  */
-export {
-  defineFunction,
-  type DefineFunction,
-  type StrictDefineFunction,
-} from "../definition/define-function.ts";
+export { defineFunction, type DefineFunction } from "../definition/define-function.ts";
 export { defineWebhook } from "../definition/webhook.ts";
 export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";

@@ -50,7 +50,6 @@ export type { FunctionSummary } from "../runtime/registry/registry.ts";
 export type { KeyPlace } from "../node/where-is.ts";
 export type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 export type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
-export type { SplitRisk } from "../features/split-risks/split-risk.ts";
 export type { Stall, WatchdogMode } from "../features/quarantine/stall.ts";
 export type { NodeOptions } from "../node/options.ts";
 export type { FunctionStats, NodeStats, StatsOptions } from "../node/stats.ts";

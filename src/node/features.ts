@@ -23,7 +23,6 @@ import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { rowsFeature } from "../features/rows/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
 import { slowCallsFeature } from "../features/slow-calls/feature.ts";
-import { splitRisksFeature } from "../features/split-risks/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { transactionsFeature } from "../features/transactions/feature.ts";
@@ -74,7 +73,6 @@ export const allFeatures: readonly Feature[] = [
   usageFeature,
   slowCallsFeature,
   conflictsFeature,
-  splitRisksFeature,
   certificateFeature,
   idleFeature,
 ] satisfies Feature<CheckedHooks>[];

@@ -138,7 +138,7 @@ export async function beginNode(
       transport,
       compute: world.compute,
       features: world.features,
-      featureOptions: { ...world.featureOptions, bucket, onSplitRisk: settings.onSplitRisk },
+      featureOptions: { ...world.featureOptions, bucket },
       defects,
       listener,
       watches: new OwnWatches(() => world.connectToWatch(listener.address, access.ownToken)),

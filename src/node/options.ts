@@ -14,7 +14,6 @@ import {
 } from "../definition/checks/options.ts";
 import type { ExactKeys } from "../model/principal.ts";
 import type { Authenticate, AuthOption } from "../runtime/clients/access.ts";
-import type { SplitRisk } from "../features/split-risks/split-risk.ts";
 import type { Buggify } from "../runtime/buggify.ts";
 import { watchdogModes, type Stall, type WatchdogMode } from "../features/quarantine/stall.ts";
 import type { Acks } from "../model/acks.ts";
@@ -138,13 +137,6 @@ export interface NodeOptions<F extends Functions = Functions, Exact extends Exac
    * work takes effect.
    */
   readonly onStall?: ((stall: Stall) => void) | undefined;
-  /**
-   * Called once for each function that has not chosen `whenSplit`, when one of its handlers
-   * overwrites a value that it has read, or refuses a call after reading one. It slows those
-   * handlers down, so use it only in development. What it throws is an unhandled rejection, which
-   * fails a test.
-   */
-  readonly onSplitRisk?: ((risk: SplitRisk) => void) | undefined;
   /** A level for the built-in logger (JSON lines on standard error), or your own. @default "info" */
   readonly logger?: Logger | LogLevel | "silent" | undefined;
   /**
@@ -171,7 +163,6 @@ export interface NodeSettings extends NetworkSettings, ServerlessSettings, Bucke
   readonly traceShare: number;
   readonly watchdog: WatchdogMode;
   readonly onStall: NodeOptions["onStall"];
-  readonly onSplitRisk: NodeOptions["onSplitRisk"];
   readonly signal: AbortSignal | undefined;
   /** The number of partitions: a power of two, fixed for the cluster's life. */
   readonly partitionCount: number;
@@ -252,10 +243,6 @@ const rules = {
       (watchdogModes as readonly unknown[]).includes(value),
     default: "warn" as WatchdogMode,
   },
-  onSplitRisk: {
-    wanted: "a function",
-    accepts: (value: unknown): value is (risk: SplitRisk) => void => typeof value === "function",
-  },
   onStall: {
     wanted: "a function",
     accepts: (value: unknown): value is (stall: Stall) => void => typeof value === "function",
@@ -271,7 +258,7 @@ const rules = {
 export function checkNodeOptions(options: NodeOptions<Functions, ExactKeys>): NodeSettings {
   const checked = checkOptions("startNode", options, rules, "{ functions }");
   const { auth, minNodes, zone, weight, replicas, acks, dataDir, coldKeys } = checked;
-  const { exposeErrors, computeThreads, traceShare, watchdog, onStall, onSplitRisk } = checked;
+  const { exposeErrors, computeThreads, traceShare, watchdog, onStall } = checked;
   const { functions, cluster = "default", signal } = options;
   checkFunctions("startNode", functions);
   checkClusterName(cluster);
@@ -300,7 +287,6 @@ export function checkNodeOptions(options: NodeOptions<Functions, ExactKeys>): No
     traceShare,
     watchdog,
     onStall,
-    onSplitRisk,
     signal,
     weight: tenthsOf(weight) / 10,
     partitionCount: checked.partitions ?? defaultPartitionCount,

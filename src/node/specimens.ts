@@ -62,8 +62,7 @@ import {
   FlagHandle,
   ExtremeHandle,
 } from "../state/drafts/cell-draft.ts";
-import { Copy, Copies } from "../state/drafts/copies.ts";
-import { Reading, StrictCopies, Uses } from "../state/drafts/strict-copies.ts";
+import { Copies, Copy, Reading, Uses } from "../state/drafts/copies.ts";
 import { CounterDraft, CounterHandle } from "../state/drafts/counter-draft.ts";
 import { Place } from "../state/drafts/draft-node.ts";
 import { ElementsDraft, SetHandle, ValueMapHandle } from "../state/drafts/elements-draft.ts";
@@ -145,7 +144,6 @@ const transient = [
   ExtremeHandle,
   Copy,
   Copies,
-  StrictCopies,
   Reading,
   Uses,
   CounterDraft,

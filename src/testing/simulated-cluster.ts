@@ -60,7 +60,6 @@ export interface SimulatedClusterOptions {
   /** How many copies must acknowledge a write, for functions that do not set their own `acks`. */
   readonly acks?: Acks;
   readonly auth?: NodeOptions<Functions, ExactKeys>["auth"];
-  readonly onSplitRisk?: NodeOptions["onSplitRisk"];
 }
 
 /** Options for starting a simulated node, including how it finds the others. */
@@ -316,7 +315,6 @@ export class SimulatedCluster {
       from,
       secret: options.secret,
       auth: this.#options.auth,
-      onSplitRisk: this.#options.onSplitRisk,
       listen: { host: id, port },
       join: join.map((other) => this.addressOf(other)),
       // Its logs are silent, and all callers are tests.

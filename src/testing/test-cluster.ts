@@ -24,7 +24,6 @@ import type { Acks } from "../model/acks.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
-import type { SplitRisk } from "../features/split-risks/split-risk.ts";
 import type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
 import type { ExactKeys } from "../model/principal.ts";
@@ -73,8 +72,6 @@ export interface TestClusterOptions<F extends Functions> {
    * @default every client may do everything, and tokens are ignored
    */
   readonly auth?: NodeOptions<Functions, ExactKeys>["auth"];
-  /** Gets the warnings that `dev` prints about functions that have not chosen `whenSplit`, each once. */
-  readonly onSplitRisk?: NodeOptions["onSplitRisk"];
 }
 
 /** A node of a test cluster. The object stays valid across restarts of the node. */
@@ -259,7 +256,6 @@ const rules = {
   replicas: undefined,
   acks: undefined,
   auth: undefined,
-  onSplitRisk: undefined,
   dataDir: { ...boolean, wanted: "true or false, since the folders are simulated" },
   nodes: { ...integer(1, nodesMax), default: 3 },
   seed: { ...integer(0), default: 1 },
@@ -294,7 +290,7 @@ export async function createTestCluster<F extends Functions>(
 ): Promise<TestCluster<F>> {
   const checked = checkOptions("createTestCluster", options, rules, "{ functions }");
   const { nodes: count, seed, partitions, dataDir } = checked;
-  const { functions, replicas, acks, auth, onSplitRisk } = options;
+  const { functions, replicas, acks, auth } = options;
   checkFunctions("createTestCluster", functions);
   // Disks slow a test down and change what a restart does, so only those who need them get them.
   const needsDisk = (own = functions as Functions): boolean =>
@@ -304,7 +300,6 @@ export async function createTestCluster<F extends Functions>(
   const cluster: SimulatedCluster = await SimulatedCluster.create({
     auth: typeof auth === "function" ? testAuth(auth, () => cluster.time) : auth,
     buggify: { runStep: tasks.runStep, onUnstoredEnd: tasks.onUnstoredEnd },
-    onSplitRisk: typeof onSplitRisk === "function" ? oncePerFunction(onSplitRisk) : onSplitRisk,
     onStart: tasks.observe,
     featureOptions: () => ({ onRangeWarning }),
     functions,
@@ -325,16 +320,6 @@ export async function createTestCluster<F extends Functions>(
   const client = await cluster.time.settled(cluster.connect<F>(ids, auth && { auth: testToken }));
   const running = new RunningCluster<F>(cluster, client, tasks, needsDisk);
   return asyncDisposable(running, () => running.close());
-}
-
-/** Every node reports a risk by itself. */
-function oncePerFunction(listener: (risk: SplitRisk) => void): (risk: SplitRisk) => void {
-  const reported = new Set<string>();
-  return (risk) => {
-    if (reported.has(risk.function)) return;
-    reported.add(risk.function);
-    listener(risk);
-  };
 }
 
 /** Prints each warning once, however many nodes have it. */

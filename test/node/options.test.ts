@@ -93,7 +93,6 @@ test("what is not said has its default", () => {
     traceShare: 1,
     watchdog: "warn",
     onStall: undefined,
-    onSplitRisk: undefined,
     signal: undefined,
     partitionCount: 1024,
     takesStoredCount: true,

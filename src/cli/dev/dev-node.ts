@@ -50,7 +50,6 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
     exposeErrors: true,
     logger: devLogger(log, [port], warn),
     watchdog: "always-exit",
-    onSplitRisk: (risk) => void tell({ type: "split-risk", risk }),
     onStall: (stall) => void tell({ type: "stall", stall }),
   });
   tuneCollector();

@@ -36,8 +36,6 @@ class Dev implements SupervisorEvents {
    * all: it may have failed partway, or a handler may import a file later.
    */
   readonly #sources = new Set<string>();
-  /** The functions whose risk in a split has been pointed out. */
-  readonly #warnedOf = new Set<string>();
   /** The warnings about the project that have been shown. */
   readonly #warnings = new Set<string>();
   /** What was last said about `.env.local`. Every node reports it at every reload. */
@@ -123,12 +121,6 @@ class Dev implements SupervisorEvents {
     }
     if (news.type === "stall") {
       this.#stalled(news.stall);
-      return;
-    }
-    if (news.type === "split-risk") {
-      const { function: name, message } = news.risk;
-      if (!this.#warnedOf.has(name)) this.#say("yellow", message.replaceAll("\n", "\n  "));
-      this.#warnedOf.add(name);
       return;
     }
     if (news.type === "warning") {

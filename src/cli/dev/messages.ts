@@ -1,5 +1,5 @@
 /** The IPC messages between `latticework dev` and its node processes. */
-import type { NodeStatus, SplitRisk, Stall } from "latticework/node";
+import type { NodeStatus, Stall } from "latticework/node";
 import type { LocalVariables } from "./env-file.ts";
 
 export type ToNode =
@@ -28,7 +28,6 @@ export type News =
   | { readonly type: "warning"; readonly warning: string }
   /** An import that the last reload could not find now exists. */
   | { readonly type: "found" }
-  | { readonly type: "split-risk"; readonly risk: SplitRisk }
   /** Reports that a call has started or stopped blocking the node. */
   | { readonly type: "stall"; readonly stall: Stall };
 

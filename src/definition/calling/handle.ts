@@ -90,8 +90,8 @@ type HandleWatching<S, Q> =
          */
         watch(): Watch<Plain<S>>;
         /**
-         * Yields the result of a query, and then a new result whenever a change to this key's state
-         * alters it, or with `watchReads` a change to anything that it has read. Only the results
+         * Yields the result of a query, and then a new result whenever a change to anything that
+         * it has read alters it. Only the results
          * cross the network. If the query fails, the iteration throws its error.
          */
         watch<K extends PublicName<Q>>(query: K, ...input: Arguments<Q[K]>): Watch<Result<Q[K]>>;

@@ -10,7 +10,7 @@ import { residentBytes } from "../../platform/node/crash-witness.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { CrashRecord, holdMs } from "./crash-record.ts";
-import { loadBundle, loadMsMax, type OwnModules } from "./load-bundle.ts";
+import { forStoredCode, loadBundle, loadMsMax, type OwnModules } from "./load-bundle.ts";
 import { Probation } from "./probation.ts";
 import type { History } from "./releases.ts";
 import type { CodeWorld, Running } from "./running-code.ts";
@@ -77,11 +77,11 @@ export async function realCode(
  */
 function loaderOf(modules: OwnModules, { timers, clock }: Platform): CodeWorld["load"] {
   let failed: { readonly id: string; readonly at: number; readonly error: unknown } | undefined;
-  return async (bundle, source) => {
+  return async (bundle, source, isNew) => {
     const beganAt = clock.now();
     if (failed?.id === bundle.id && beganAt < failed.at + holdMs) throw failed.error;
     try {
-      return await loadBundle(bundle, source, modules, timers);
+      return await loadBundle(bundle, source, isNew ? modules : forStoredCode(modules), timers);
     } catch (error) {
       const at = clock.now();
       if (at - beganAt > loadMsMax / 2) failed = { id: bundle.id, at, error };

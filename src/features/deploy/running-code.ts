@@ -31,9 +31,11 @@ export interface CodeWorld {
   readonly sha256: (source: Uint8Array) => string;
   /**
    * Loads a bundle and returns the functions that it defines.
+   * @param isNew whether a deploy or a check has just brought the bundle to this node. Any other
+   *   bundle may name options that no longer exist.
    * @throws Error that explains why loading failed
    */
-  readonly load: (bundle: Bundle, source: Uint8Array) => Promise<Functions>;
+  readonly load: (bundle: Bundle, source: Uint8Array, isNew?: boolean) => Promise<Functions>;
   /** Caches the running release in the data folder. Never rejects. */
   readonly remember: (running: Running) => Promise<void>;
   readonly residentBytes: () => number;
@@ -297,7 +299,7 @@ export class RunningCode {
 
   /**
    * Loads a bundle without switching to it, and returns the problem, or "".
-   * @param source the bundle's content, if it need not be fetched
+   * @param source the content of a new bundle; a stored one is fetched
    * @throws LatticeError `unavailable` if the bundle cannot be fetched
    */
   async verify(bundle: Bundle | undefined, source?: Uint8Array): Promise<string> {
@@ -318,7 +320,7 @@ export class RunningCode {
   async #load(bundle: Bundle | undefined, given?: Uint8Array): Promise<Loaded> {
     if (bundle === undefined) return { functions: this.#world.own, source: noSource };
     const source = given ?? (await this.#fetch(bundle));
-    return { functions: await this.#world.load(bundle, source), source };
+    return { functions: await this.#world.load(bundle, source, given !== undefined), source };
   }
 
   async #fetch(bundle: Bundle): Promise<Uint8Array> {

@@ -22,7 +22,7 @@ import {
 } from "../../state/crdt/field-tag.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
-import { unsavedRefusal } from "../../runtime/turns/unsaved-changes.ts";
+import { checkUnsaved } from "../../runtime/turns/unsaved-changes.ts";
 import { checkSecondRun, type Run } from "./second-run.ts";
 
 type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition" | "userCode">;
@@ -79,8 +79,7 @@ export function tryMigration(entity: Entity, registered: Migrated) {
   const from = draft.outdatedSince;
   if (from === undefined) return undefined;
   const repeated = migrate(draft, entity, registered);
-  const unsaved = draft.unsaved?.find(({ isRefused }) => isRefused);
-  if (unsaved !== undefined) throw unsavedRefusal(unsaved);
+  checkUnsaved(draft);
   const migrated = entity.clone();
   migrated.apply(draft.finish()!);
   return { from, migrated, repeated };

@@ -16,7 +16,6 @@ import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Requester } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { adviseOnUnfollowed } from "../watch/unfollowed-reads.ts";
 import { locksKeys, pageLocked, queryManyLocked } from "./in-transactions.ts";
 import type { OwnSearches, Searching } from "./own-searches.ts";
 import { CursorError } from "./pages/cursor.ts";
@@ -50,7 +49,6 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       const requester: Requester = inSession
         ? { ...outside, inSession, noteSeen: (seen) => noteSearched(turn, seen) }
         : outside;
-      adviseOnUnfollowed(runtime, requester);
       const search = (some: HandleCall) =>
         searchDiscreetly(own, some, { requester, deadlineAt, signal });
       if (turn.part === undefined) return search(call);

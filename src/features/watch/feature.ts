@@ -10,7 +10,6 @@ import { EarlyAnswers } from "./tracking/early-answers.ts";
 import { Interests } from "./tracking/interests.ts";
 import { KeyInterests } from "./tracking/key-interests.ts";
 import { NestedQueries } from "./tracking/nested-queries.ts";
-import { unfollowed } from "./tracking/read-tags.ts";
 import {
   changedOperation,
   heldOperation,
@@ -22,7 +21,6 @@ import {
 } from "./tracking/requests.ts";
 import { reusingCalls } from "./tracking/reusing-calls.ts";
 import { servesDegraded } from "./confirm-primary.ts";
-import { adviseOnUnfollowed } from "./unfollowed-reads.ts";
 import { WatchServer } from "./watch-server.ts";
 import { forgetPrincipalReads } from "./watcher-metadata.ts";
 
@@ -68,9 +66,7 @@ export const watchFeature = (runtime: Runtime) => {
       const { metadata } = turn.request;
       if (metadata.readTag === "") return undefined;
       forgetPrincipalReads(metadata);
-      if (turn.isStateless) return undefined;
-      if (metadata.readTag === unfollowed) adviseOnUnfollowed(runtime, metadata);
-      else keys.read(metadata.readTag, entity);
+      if (!turn.isStateless) keys.read(metadata.readTag, entity);
       return undefined;
     },
     onSettled: (turn, outcome) => {

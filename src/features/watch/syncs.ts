@@ -18,8 +18,6 @@ export interface SyncsOptions {
   readonly watchers: Watchers;
   readonly forwarded: ForwardedWatches;
   readonly tracked: TrackedQueries;
-  /** Whether a selection is a search, or a query that follows its reads. It may not have run yet. */
-  readonly readsOthers: (selection: Selection) => boolean;
   readonly flushSoon: () => void;
 }
 
@@ -83,12 +81,8 @@ export class Syncs {
   }
 
   async #catchUpReads(selection: Selection): Promise<boolean> {
-    const { tracked, watchers, readsOthers } = this.#options;
-    if (!readsOthers(selection)) {
-      // Reading other keys makes a query personal. This one follows none, so only a run can tell.
-      if (selection.target.principal !== undefined) watchers.invalidate(selection);
-      return true;
-    }
+    if (!selection.target.query) return true;
+    const { tracked, watchers } = this.#options;
     const { platform, scheduler } = this.#runtime;
     const untilAt = platform.clock.now() + syncTimeoutMs;
     while (platform.clock.now() < untilAt) {

@@ -85,7 +85,6 @@ export class WatchServer {
     });
     this.#queries = new WatchedQueries(runtime, {
       tag,
-      expiry,
       watchers: this.#watchers,
       answered: (selection, outcome) => this.#answered(selection, outcome),
       flushSoon: () => this.#flushSoon(),
@@ -95,7 +94,6 @@ export class WatchServer {
       watchers: this.#watchers,
       forwarded: this.#forwarded,
       tracked: this.tracked,
-      readsOthers: (selection) => this.#queries.readsOthers(selection),
       flushSoon: () => this.#flushSoon(),
     });
   }
@@ -334,7 +332,7 @@ export class WatchServer {
   }
 
   #performOne(effect: LiveEffect): void {
-    if (effect.type === "query") this.#queries.start(effect.selection);
+    if (effect.type === "query") this.tracked.run(effect.selection);
     else if (effect.type === "cancel") this.#queries.cancel(effect.selection);
     else if (!this.#send(effect.link, effect.message)) {
       this.#watchers.needsResync(effect.link);

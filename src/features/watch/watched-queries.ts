@@ -1,14 +1,12 @@
 /** Runs watched queries, as ordinary query turns or through the runner that a feature has added. */
 import type { Runtime } from "../../runtime/feature.ts";
-import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { SubmittedTurn } from "../../runtime/turns/turn-request.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import type { Watchers, QueryOutcome } from "./subscriptions/watchers.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { queryOutcome } from "./query-outcome.ts";
-import { unfollowed, type ReadTag } from "./tracking/read-tags.ts";
+import type { ReadTag } from "./tracking/read-tags.ts";
 import { TrackedQueries } from "./tracking/tracked-queries.ts";
-import type { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherMetadata } from "./watcher-metadata.ts";
 
 /**
@@ -20,7 +18,6 @@ export type QueryRunner = (selection: Selection, tag: ReadTag) => Promise<QueryO
 interface WatchedQueriesOptions {
   readonly tag: string;
   readonly watchers: Watchers;
-  readonly expiry: WatchedExpiry;
   readonly answered: (selection: Selection, outcome: QueryOutcome) => void;
   readonly flushSoon: () => void;
 }
@@ -39,7 +36,7 @@ export class WatchedQueries {
     const { tag, watchers, answered, flushSoon } = options;
     this.tracked = new TrackedQueries(runtime, {
       tag,
-      mayReuse: (selection) => this.readsOthers(selection) && !this.#isTransaction(selection),
+      mayReuse: (selection) => !this.#isTransaction(selection),
       run: (selection, readTag, done) => this.#run(selection, readTag, done),
       answered,
       invalidate: (selection) => {
@@ -49,27 +46,9 @@ export class WatchedQueries {
     });
   }
 
-  /** Whether a selection is a search, or a query that follows its reads. It may not have run yet. */
-  readsOthers(selection: Selection): boolean {
-    const { field, query } = selection.target;
-    const follows = followsReads(this.#functionOf(selection));
-    return query && (this.runners.has(field) || this.#isTransaction(selection) || follows);
-  }
-
-  #isTransaction(selection: Selection): boolean {
-    return (
-      this.#functionOf(selection).operations.get(selection.target.field)?.isTransaction === true
-    );
-  }
-
-  #functionOf({ target }: Selection): RegisteredFunction {
-    return this.#runtime.registry.find(splitEntityName(target.entity).functionName);
-  }
-
-  start(selection: Selection): void {
-    // Only a tracked run learns whether a query that it calls is to blame for a timeout.
-    if (this.readsOthers(selection) || selection.hasTimedOut) this.tracked.run(selection);
-    else this.#run(selection, unfollowed, (outcome) => this.#options.answered(selection, outcome));
+  #isTransaction({ target }: Selection): boolean {
+    const { operations } = this.#runtime.registry.find(splitEntityName(target.entity).functionName);
+    return operations.get(target.field)?.isTransaction === true;
   }
 
   cancel(selection: Selection): void {
@@ -88,8 +67,6 @@ export class WatchedQueries {
     const runsAs = principal ?? first?.principal ?? "";
     const metadata = watcherMetadata(runsAs, tag);
     const address = this.#runtime.addresses.ofName(entity);
-    if (tag === unfollowed)
-      this.#options.expiry.show(this.#runtime.partitions.visible(address.partition, entity).entity);
     const turn = this.#runtime.turns.submitOwn({
       metadata,
       address,
@@ -105,8 +82,4 @@ export class WatchedQueries {
     });
     if (selection.isRunning) this.#running.set(selection, turn);
   }
-}
-
-function followsReads({ isStateless, settings }: RegisteredFunction): boolean {
-  return isStateless || settings.watchReads === true;
 }

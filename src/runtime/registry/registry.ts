@@ -447,7 +447,6 @@ function register(
     settings: definition.settings,
     code: {
       ...codeOf(definition),
-      isStrict: definition.settings.strict === true,
       warn: (warning) => userCode.warn(name, warning),
     },
     isReplaced: false,

@@ -83,7 +83,7 @@ export class Transactions {
   }
 
   checkUnsaved(turn: Turn): void {
-    for (const standIn of turn.joined!) checkUnsaved(standIn, this.#services);
+    for (const standIn of turn.joined!) checkUnsaved(standIn.draft!);
   }
 
   /** Builds the commits of the other entities in a turn's transaction. */

@@ -116,7 +116,7 @@ export class RegisterHandle implements Register<Value> {
       throw tooManyArguments(label, "a register holds one value: for keys, use crdt.map()");
     const stored = storeValue(value, label);
     this.#draft.write(this.#draft.place.written(stored));
-    scope.copies?.noteWrite?.(path, value, stored);
+    scope.copies?.noteWrite(path, value, stored);
   }
 
   toJSON(): Value {

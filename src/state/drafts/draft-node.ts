@@ -11,12 +11,11 @@ import type { Value } from "../../model/value.ts";
 import type { AnyKind } from "../any-kind.ts";
 import { utf8Length } from "../../codec/utf8.ts";
 import { readWithSchema, withSchemas, writtenWithSchema } from "../schemas.ts";
-import { Copies, type CopyTracker } from "./copies.ts";
+import { Copies } from "./copies.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import type { Path } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { Scope } from "./scope.ts";
-import { StrictCopies } from "./strict-copies.ts";
 
 export interface DraftNode {
   /** Whether this field or map entry holds anything visible to readers. */
@@ -110,8 +109,8 @@ export class Place {
   }
 
   /** Tracks the copies of state values that the handler has read in this turn. */
-  get copies(): CopyTracker {
-    return (this.scope.copies ??= this.scope.isStrict ? new StrictCopies() : new Copies());
+  get copies(): Copies {
+    return (this.scope.copies ??= new Copies());
   }
 
   /** The field's name and the map keys, joined by dots, for error messages. */

@@ -300,7 +300,7 @@ export class ValueMapHandle implements ValueMap<Value> {
     this.#draft.place.checkKey(key);
     const stored = storeValue(value, `${label}.${key}`);
     this.#draft.write(key, this.#draft.place.written(stored, key));
-    scope.copies?.noteWrite?.([...path, key], value, stored);
+    scope.copies?.noteWrite([...path, key], value, stored);
   }
 
   delete(key: string): void {

@@ -35,10 +35,10 @@ export function guardHandles(
 
 /**
  * Prepares a handle for user code. It has no properties of its own, so `{ ...handle }` would
- * silently be empty. In a strict function it gets one, which refuses to be read.
+ * silently be empty. So it gets one, which refuses to be read.
  */
-export function handedOut<T>(handle: T, { isStrict }: { readonly isStrict: boolean }): T {
-  return isStrict ? Object.defineProperty(handle, "(a field of the state)", tripwire) : handle;
+export function handedOut<T>(handle: T): T {
+  return Object.defineProperty(handle, "(a field of the state)", tripwire);
 }
 
 const tripwire: PropertyDescriptor = {

@@ -199,7 +199,7 @@ export class MapHandle implements MapOf<unknown, Value | undefined> {
   at(key: string): unknown {
     this.#draft.place.scope.checkReadable();
     this.#draft.place.checkKey(key);
-    return handedOut(this.#draft.at(key).handle(this.#isWritable), this.#draft.place.scope);
+    return handedOut(this.#draft.at(key).handle(this.#isWritable));
   }
 
   delete(key: string): void {

@@ -3,21 +3,21 @@ import { LatticeError } from "../../model/error.ts";
 import type { Entity } from "../entity.ts";
 import { holds, isSuperseded, migrated, versionWith } from "../migrations.ts";
 import type { MigrationOperation } from "../operation.ts";
-import type { UnsavedChange } from "./copies.ts";
+import type { CopyPlace } from "./copies.ts";
 import type { Scope } from "./scope.ts";
 
 export class MigrationDraft {
   readonly operation: MigrationOperation;
   /** The scope in which `migrate` ran. It has the stored entity, and the sizes of the changes. */
   readonly scope: Scope;
-  readonly unsaved: readonly UnsavedChange[];
+  readonly unsaved: CopyPlace | undefined;
   /** The entity after the migration. */
   readonly result: Entity;
   /** How many bytes the migration adds to the entity's tables. */
   readonly tableGrowth: number;
   readonly #storedDigest: number;
 
-  constructor(operation: MigrationOperation, scope: Scope, unsaved: readonly UnsavedChange[]) {
+  constructor(operation: MigrationOperation, scope: Scope, unsaved: CopyPlace | undefined) {
     this.operation = operation;
     this.scope = scope;
     this.unsaved = unsaved;

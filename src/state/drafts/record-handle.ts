@@ -56,13 +56,9 @@ export class RecordHandle implements RecordOf<RecordFields> {
     const outputs = this.#withSchema(checked);
     for (const [name, value] of fields) {
       this.#draft.write(name, outputs[name]!);
-      place.scope.copies?.noteWrite?.(
-        [...place.path, name],
-        (changes as RecordFields)[name],
-        value,
-      );
+      place.scope.copies?.noteWrite([...place.path, name], (changes as RecordFields)[name], value);
     }
-    place.scope.copies?.noteUpdate?.(place.path, changes, checked);
+    place.scope.copies?.noteUpdate(place.path, changes, checked);
   }
 
   /** Plain JavaScript has no compiler to point out this mistake. */

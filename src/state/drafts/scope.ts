@@ -5,7 +5,7 @@
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { WriterId } from "../../model/ids.ts";
-import type { CopyTracker } from "./copies.ts";
+import type { Copies } from "./copies.ts";
 import { isPresent, type StateNode } from "../crdt/dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
 import type { Entity } from "../entity.ts";
@@ -26,7 +26,7 @@ export class Scope {
    * Tracks the copies of state values that were given to the handler. Created when the handler
    * first reads an object, array or bytes.
    */
-  copies: CopyTracker | undefined;
+  copies: Copies | undefined;
   /** The user's code that uses this scope, and the name of its handler or query. */
   code: Code | undefined = undefined;
   handler: string | undefined = undefined;
@@ -59,11 +59,6 @@ export class Scope {
     this.isBlank = isBlank;
   }
 
-  /** Whether the code that uses this scope belongs to a strict function. */
-  get isStrict(): boolean {
-    return this.code?.isStrict === true;
-  }
-
   /** Reports a doubtful read of a table. */
   warn(type: TableWarning["type"], text: string): void {
     if (type === "bound") this.boundWarning ??= text;
@@ -80,7 +75,7 @@ export class Scope {
 
   /** Notes that the handler has asked to remove a place, or one key of it. */
   noteRemoval(place: Path, key?: string): void {
-    this.copies?.noteWrite?.(key === undefined ? place : [...place, key]);
+    this.copies?.noteWrite(key === undefined ? place : [...place, key]);
     if (this.confirmed === undefined) return;
     const path = key === undefined ? place : [...place, key];
     if (isPresent(this.confirmed.contents.at(path)) && !isPresent(this.entity.contents.at(path)))

@@ -126,11 +126,11 @@ class Location {
   /** Notes that the handler has replaced or removed all that was here. */
   noteWrite(given?: unknown, checked?: Value): void {
     const { scope, path } = this.#place;
-    scope.copies?.noteWrite?.([...path, ...this.#steps], given, checked && copyOf(checked));
+    scope.copies?.noteWrite([...path, ...this.#steps], given, checked && copyOf(checked));
   }
 
   handOut<T>(handle: T): T {
-    return handedOut(handle, this.#place.scope);
+    return handedOut(handle);
   }
 
   /**

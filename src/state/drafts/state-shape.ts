@@ -164,7 +164,7 @@ export class State {
   static field(state: State, index: number): unknown {
     const { scope } = state.#nodes;
     scope.checkReadable();
-    return handedOut(state.#nodes.at(index).handle(state.#isWritable), scope);
+    return handedOut(state.#nodes.at(index).handle(state.#isWritable));
   }
 
   toJSON(): Value {

@@ -323,7 +323,7 @@ export class TableHandle implements Table<Value> {
     const draft = this.#writable();
     const [row, stored] = [encodeRowKey(key, this.#name), storeValue(value, this.#name)];
     draft.change(row, draft.place.written(stored, row));
-    draft.place.scope.copies?.noteWrite?.([...draft.place.path, row], value, stored);
+    draft.place.scope.copies?.noteWrite([...draft.place.path, row], value, stored);
   }
 
   delete(key: RowKey): void {
@@ -350,7 +350,6 @@ export class TableHandle implements Table<Value> {
     const { scope } = this.#draft.place;
     const table = this.#draft.current();
     const isCut = rowCount === rangeRowsDefault && table.rank(to) - table.rank(from) > rowCount;
-    if (!isCut && !scope.isStrict) return;
     const effect = isCut
       ? `returned only the first ${rangeRowsDefault} rows, and left out the rest`
       : `will return only the first ${rangeRowsDefault} rows once there are more`;

@@ -26,8 +26,6 @@ import type { TableWarning } from "../tables/table-warning.ts";
 export interface Code {
   readonly version: number;
   readonly migrates: boolean;
-  /** Whether the function is strict; false if absent. */
-  readonly isStrict?: boolean;
   /** Is told each time that the code reads a table in a doubtful way. */
   readonly warn?: (warning: TableWarning) => void;
 }

@@ -2,7 +2,7 @@
 export interface TableWarning {
   /**
    * `bound`: a bound has another type than the row keys. `cut`: the default limit of `range` has
-   * left out rows. `no-limit`: a strict function relies on that default, which was enough this time.
+   * left out rows. `no-limit`: the code relies on that default, which was enough this time.
    */
   readonly type: "bound" | "cut" | "no-limit";
   /** Names the table and the cure, and quotes no data. */

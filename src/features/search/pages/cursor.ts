@@ -23,14 +23,17 @@ export function cursorAfter(row: Row, { order = "", descending }: FindQuery): st
   );
 }
 
-/** Adds the name of the searched function to a plain cursor. Only strict functions check it. */
+/** Adds the name of the searched function to a plain cursor. */
 export function boundTo(functionName: string, cursor: string): string {
   return Buffer.from(JSON.stringify([...partsOf(cursor), functionName])).toString("base64url");
 }
 
-/** Whether a plain cursor has come from `boundTo` with this name. */
+/**
+ * Whether a decrypted cursor is one of this function. Keys and tasks may still hold cursors that
+ * 0.8.0 has encrypted without a name, and those fit every function.
+ */
 export function isBoundTo(functionName: string, cursor: string): boolean {
-  return partsOf(cursor)[4] === functionName;
+  return (partsOf(cursor)[4] ?? functionName) === functionName;
 }
 
 /** Returns the `after` option that a cursor stands for. */

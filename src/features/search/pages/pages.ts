@@ -5,10 +5,8 @@ import type { Page, SearchInput, SearchPage } from "../../../definition/search.t
 import { plainMetadata } from "../../../model/call-metadata.ts";
 import { endsOf, spanGrowth } from "../../../model/cursor-span.ts";
 import { noBytes } from "../../../model/empty.ts";
-import { splitEntityName } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
-import { entityOf } from "../../../runtime/context/call-chain.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
 import type { KeyRing } from "../cursor-keys/key-ring.ts";
@@ -196,26 +194,17 @@ export class Pages {
   /** Encrypts the cursor of a function's search, which its caller may not be allowed to read. */
   #cursorFor(request: PageRequest, cursor: string): string | Promise<string> {
     if (!isOfFunction(request)) return cursor;
-    const isBound = this.#takesOnlyBound(request);
-    return this.#keyRing.seal(isBound ? boundTo(request.functionName, cursor) : cursor);
+    return this.#keyRing.seal(boundTo(request.functionName, cursor));
   }
 
   async #plain(request: PageRequest, cursor: string): Promise<string> {
     const plain = await this.#keyRing.open(cursor);
     if (plain === undefined)
       throw new CursorError("of this cluster, and this one is damaged or from another");
+    // The caller of a function could forge a plain cursor, to learn what the function hides.
     const isOwn = plain !== cursor && isBoundTo(request.functionName, plain);
-    if (isOwn || !this.#takesOnlyBound(request)) return plain;
-    throw new CursorError("of the same search in a strict function");
-  }
-
-  /** Whether a strict function makes the search. */
-  #takesOnlyBound({ requester }: PageRequest): boolean {
-    const searcher = requester?.chain.at(-1);
-    if (searcher === undefined) return false;
-    const { registry } = this.#runtime;
-    const { functionName } = splitEntityName(entityOf(searcher));
-    return registry.has(functionName) && registry.find(functionName).settings.strict === true;
+    if (isOwn || !isOfFunction(request)) return plain;
+    throw new CursorError("of the same search in a function");
   }
 
   #batchOf(request: PageRequest, query: string, input: Value | undefined): Omit<Batch, "keys"> {

@@ -78,9 +78,10 @@ export class Selection {
   shownRun = 0;
   /** The number of the run that gives the newest watcher its first value. That run reuses nothing. */
   firstRunOfNewest = 0;
-  /** Whether the query has timed out since it last gave a result. */
-  hasTimedOut = false;
-  /** How many of those timeouts were caused by its own code, or that of a query that it calls. */
+  /**
+   * How many timeouts since the query's last result were caused by its own code, or that of a query
+   * that it calls.
+   */
   stuckCount = 0;
   /** The earliest time to retry a query that could not run, in milliseconds of the node's clock. */
   retryAt = 0;

@@ -286,7 +286,6 @@ export class Watchers {
       return this.#fail(selection, { ...failure, primary: "" });
     }
     if (outcome.type === "timeout") {
-      selection.hasTimedOut = true;
       if (outcome.isStuck) selection.stuckCount += 1;
       const why = { code: "deadline_exceeded", message: outcome.message, primary: "" } as const;
       if (selection.stuckCount >= stuckRunsMax) return this.#fail(selection, why);
@@ -295,7 +294,6 @@ export class Watchers {
       selection.isStale = true;
       if (outcome.type !== "outdated") selection.retryAt = now + queryAgainMs;
     } else {
-      selection.hasTimedOut = false;
       selection.stuckCount = 0;
       const changedMeanwhile = selection.isStale;
       selection.shownRun = selection.runCount;

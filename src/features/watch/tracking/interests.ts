@@ -8,7 +8,7 @@ import type { Timer } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { mayBeAlive } from "./missed-change-detector.ts";
 import { Ledger } from "./ledger.ts";
-import { hostOf, tagAbove, tagBelow, unfollowed, type Mark, type ReadTag } from "./read-tags.ts";
+import { hostOf, tagAbove, tagBelow, type Mark, type ReadTag } from "./read-tags.ts";
 import { gatherMs, reportOperation, requestOptions, type Cause, type Report } from "./requests.ts";
 
 /** A node holds one interest for this much of its heap, which is several times what one takes. */
@@ -61,7 +61,6 @@ export class Interests {
    * @param subject identifies the key or search, which counts once toward the limit of a run
    */
   add(tag: ReadTag, release: () => void, extraBytes = 0, subject: unknown = release): void {
-    if (tag === unfollowed) return release();
     const { heapBytesMax, logger } = this.#runtime.platform;
     if (this.count * heapBytesPerInterest + this.#extraBytes < heapBytesMax) {
       this.#extraBytes += extraBytes;
@@ -99,7 +98,6 @@ export class Interests {
 
   /** Has a run repeated, and releases all that this node holds under the tag. */
   fire(tag: ReadTag, cause: Cause = "changed"): void {
-    if (tag === unfollowed) return;
     const host = this.#hostOf(tag);
     host.ledger.fire(tag, cause);
     this.#plan(host);
@@ -107,7 +105,7 @@ export class Interests {
 
   /** Has a run repeated after a pause, because one of its reads is not tracked. */
   fireLater(tag: ReadTag): void {
-    if (tag === unfollowed || this.#firingLater.has(tag)) return;
+    if (this.#firingLater.has(tag)) return;
     this.#firingLater.add(tag);
     const timer = this.#runtime.scheduler.after(readAgainMs, () => this.fire(tag));
     this.mark(tag, "(once)");

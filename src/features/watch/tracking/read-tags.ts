@@ -12,9 +12,6 @@ import type { NodeId } from "../../../model/ids.ts";
 
 export type ReadTag = string;
 
-/** The tag of all runs whose reads are not followed. It has no host. */
-export const unfollowed: ReadTag = "@";
-
 /**
  * What a node can tell a host about a nested query, by holding a tag of this name below the query's:
  * that it has read the time, or that its outcome is good for one run only, because it has failed or
