@@ -7,7 +7,6 @@ export interface Card {
 }
 
 const board = defineFunction({
-  whenSplit: "refuse", // or each side of a split would allow three cards
   state: { planned: crdt.list<Card>(), doing: crdt.list<Card>(), done: crdt.list<Card>() },
   documents: { read: true, write: true },
   onEdit({ before, after }) {

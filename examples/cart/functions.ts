@@ -2,6 +2,7 @@
 import { crdt, defineFunction } from "latticework";
 
 export const shop = defineFunction({
+  whenSplit: "serve",
   state: { sold: crdt.map(crdt.counter()) },
   handlers: {
     sell(ctx, sale: { sku: string; quantity: number }) {
@@ -14,6 +15,7 @@ export const shop = defineFunction({
 });
 
 export const cart = defineFunction({
+  whenSplit: "serve", // additions merge, so both sides of a split network can take them
   acks: 2,
   state: { lines: crdt.map(crdt.counter()), visits: crdt.counter() },
   handlers: {

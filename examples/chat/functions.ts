@@ -30,8 +30,6 @@ const state = {
 };
 
 export const chat = defineFunction({
-  // Both sides of a split could ask the model.
-  whenSplit: "refuse",
   state,
   events,
   tasks: { answer },

@@ -8,8 +8,6 @@ const timer = "next";
 
 export const job = defineFunction({
   description: "Runs when its calendar says so.",
-  // Of two sides of a split one at most may run it.
-  whenSplit: "refuse",
   state: { runs: crdt.counter() },
   handlers: {
     /** `0 3 * * *`: every night at three, in UTC. Returns when it runs first. */
@@ -36,7 +34,6 @@ function nextRun([pending]: readonly TimerView[]): string {
 
 /** What jobs do is theirs; here they write down that they ran. */
 export const journal = defineFunction({
-  whenSplit: "refuse", // or both sides of a split would hand out the same number
   state: { lines: crdt.set<{ job: string; dueAt: number; number: number }>() },
   handlers: {
     note(ctx, { job: name, dueAt }: { job: string; dueAt: number }) {

@@ -29,8 +29,6 @@ const latestKept = 10;
 
 export const route = defineFunction({
   description: "A directed connection between two airports, keyed ORIGIN-DESTINATION.",
-  // An exact count is worth more here than service on the small side of a split network.
-  whenSplit: "refuse",
   state: {
     flights: crdt.counter(),
     distance: crdt.max(),
@@ -57,7 +55,6 @@ export const route = defineFunction({
 
 export const airport = defineFunction({
   description: "An airport, keyed by its IATA code.",
-  whenSplit: "refuse",
   state: {
     departures: crdt.counter(),
     arrivals: crdt.counter(),

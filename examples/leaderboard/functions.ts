@@ -21,8 +21,6 @@ const state = {
 
 export const leaderboard = defineFunction({
   description: "The best scores of one game. The key names the game.",
-  // Rows merge one by one, so a player who scored on both sides of a split would be ranked twice.
-  whenSplit: "refuse",
   state,
   handlers: {
     /** Returns whether this is the player's new best score. */

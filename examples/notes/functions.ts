@@ -2,6 +2,7 @@
 import { crdt, defineFunction } from "latticework";
 
 const note = defineFunction({
+  whenSplit: "serve", // edits merge, so people on both sides of a split network can keep typing
   state: { body: crdt.text() },
   documents: { read: true, write: true },
   handlers: {

@@ -16,8 +16,6 @@ export const order = defineFunction({
     shipped: crdt.flag(),
     payment: crdt.register<"none" | "pending" | "paid" | "declined" | "unknown">("none"),
   },
-  // Both sides of a split could place the same order.
-  whenSplit: "refuse",
   events: { placed: event<Purchase>(), shipped: event() },
   index: {
     product: ({ purchase }) => purchase.value?.product,

@@ -22,8 +22,6 @@ export interface Answer {
 function slidingWindow({ limit, windowMs }: Limit) {
   return defineFunction({
     description: `At most ${limit} calls of a key in ${windowMs} ms.`,
-    // Or each side of a split allows the limit.
-    whenSplit: "refuse",
     state: { grants: crdt.map<number>() },
     handlers: {
       take(ctx): Answer {

@@ -2,11 +2,9 @@
 import { crdt, defineFunction, type HandlerContext, type QueryContext } from "latticework";
 import type { Account, Article, Comment, Edit, Favorites, Head, Stamp, Viewer } from "./model.ts";
 
-const define = defineFunction.with({ whenSplit: "refuse" });
-
 const blank: Account = { id: "", username: "", email: "", passwordHash: "", bio: "", image: "" };
 
-const user = define({
+const user = defineFunction({
   state: { account: crdt.record(blank), follows: crdt.set<string>() },
   handlers: {
     async save(ctx, change: Partial<Account>) {
@@ -62,7 +60,7 @@ function owned<T extends Stamp>(ctx: Reading, it: T | undefined, me: string): T 
 }
 
 /** The key of an article is `{slug}`. The braces let it share transactions with its favorites. */
-const article = define({
+const article = defineFunction({
   state,
   index,
   handlers: {
@@ -103,7 +101,7 @@ const article = define({
 });
 
 /** The key of a favorite is `{slug}/user`. It exists so that searches can find it. */
-const favorite = define({
+const favorite = defineFunction({
   state: { head: crdt.register({ fan: "", ...noHead }) },
   index: { ...index, fan: ({ head }) => head.value.fan },
   queries: { preview: (ctx, me: Viewer) => ctx.get(article, ctx.key.split("/")[0]!).preview(me) },

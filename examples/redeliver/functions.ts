@@ -2,7 +2,6 @@
 import { crdt, defineFunction } from "latticework";
 
 export const shop = defineFunction({
-  whenSplit: "refuse", // or one side of a split would refuse sales after the other has opened
   state: { isOpen: crdt.flag(), sold: crdt.counter() },
   handlers: {
     unlock: (ctx) => ctx.state.isOpen.enable(),

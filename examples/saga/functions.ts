@@ -12,8 +12,6 @@
  */
 import { crdt, defineFunction, LatticeError } from "latticework";
 
-const define = defineFunction.with({ whenSplit: "refuse" });
-
 export interface Wanted {
   readonly sku: string;
   readonly quantity: number;
@@ -24,7 +22,7 @@ export interface Wanted {
 
 export type OrderStatus = "new" | "reserving" | "paid" | "declined";
 
-export const order = define({
+export const order = defineFunction({
   description: "One order, keyed by its number.",
   state: {
     status: crdt.register<OrderStatus>("new"),
@@ -65,7 +63,7 @@ export const order = define({
   },
 });
 
-export const stock = define({
+export const stock = defineFunction({
   description: "What there is of one article, keyed by its SKU.",
   state: {
     free: crdt.counter(),
@@ -104,7 +102,7 @@ export const stock = define({
   },
 });
 
-export const account = define({
+export const account = defineFunction({
   description: "What a customer can pay, keyed by the customer.",
   state: { balance: crdt.counter() },
   handlers: {

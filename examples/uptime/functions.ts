@@ -12,7 +12,7 @@ const Day = z.looseObject({
   fastestMs: z.number().nullable().default(null),
 });
 
-export const monitor = defineFunction.with({ strict: true })({
+export const monitor = defineFunction({
   description: "The checks of one site, summed up by day. The key names the site.",
   state: { days: crdt.table(Day) },
   handlers: {

@@ -1,7 +1,6 @@
 import { crdt, defineFunction, internal, transaction } from "latticework";
 
 const wallet = defineFunction({
-  whenSplit: "refuse",
   state: { balance: crdt.counter(), frozen: crdt.flag() },
   handlers: {
     freeze: (ctx) => ctx.state.frozen.enable(),

@@ -64,7 +64,7 @@ export type Committed = Written | { readonly stale: number };
 type RowWrite = [table: Table, where: readonly Condition[], change: Change];
 
 // A deadline of half a minute outlasts the replacement of a crashed node.
-const define = defineFunction.with({ strict: true, deadlineMs: 30_000 });
+const define = defineFunction.with({ deadlineMs: 30_000 });
 
 const authRow = define({
   description: "A row of Better Auth",
@@ -209,8 +209,7 @@ function referrersOn(ctx: Omit<Reader, "get"> & Pick<HandlerContext<Shape>, "get
  * import { defineFunction } from "latticework";
  * import { userOf } from "latticework/better-auth";
  *
- * const define = defineFunction.with({ strict: true });
- * export const greeter = define({
+ * export const greeter = defineFunction({
  *   queries: { greeting: async (ctx) => `Hello, ${(await userOf(ctx))?.name ?? "guest"}` },
  * });
  * ```

@@ -72,8 +72,7 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    * import { crdt, defineFunction } from "latticework";
    * import { connect } from "latticework/client";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const note = define({
+   * const note = defineFunction({
    *   state: { body: crdt.text() },
    *   documents: { read: true, write: true },
    * });

@@ -182,8 +182,7 @@ const rules = {
  * import { defineFunction, event, on } from "latticework";
  * import { defineSink, redisStream } from "latticework/connectors";
  *
- * const define = defineFunction.with({ strict: true });
- * const order = define({
+ * const order = defineFunction({
  *   state: {},
  *   events: { paid: event<number>() },
  * });
@@ -204,7 +203,6 @@ export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
     enqueue(ctx, idOf(ctx, parts, data as D), data, followsEvents);
   const definition = defineFunction({
     state,
-    whenSplit: "refuse",
     eventsKept: 1_000,
     description: parts.description,
     events: { rejected: event<Unpublishable>() },

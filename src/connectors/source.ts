@@ -177,8 +177,7 @@ const rules = {
  * import { crdt, defineFunction } from "latticework";
  * import { defineSource, redisStream } from "latticework/connectors";
  *
- * const define = defineFunction.with({ strict: true });
- * const counter = define({
+ * const counter = defineFunction({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });
@@ -201,7 +200,6 @@ export function defineSource<M, F extends AnyFunction, H extends keyof F["handle
   }
   return defineFunction({
     state,
-    whenSplit: "refuse",
     eventsKept: 1_000,
     description: parts.description,
     events: { rejected: event<Unreadable>() },

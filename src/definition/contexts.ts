@@ -50,12 +50,11 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const product = define({
+   * const product = defineFunction({
    *   state: { price: crdt.register(0) },
    *   queries: { price: (ctx) => ctx.state.price.value },
    * });
-   * const shop = define({
+   * const shop = defineFunction({
    *   handlers: { quote: (ctx, sku: string) => ctx.get(product, sku).price() },
    * });
    * ```
@@ -69,8 +68,7 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const seat = define({
+   * const seat = defineFunction({
    *   state: { taken: crdt.flag() },
    *   handlers: {
    *     book(ctx) {
@@ -99,9 +97,8 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    * ```ts
    * import { defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
    * const primes = new URL("./count-primes.js", import.meta.url);
-   * const math = define({
+   * const math = defineFunction({
    *   handlers: { countPrimes: (ctx, below: number) => ctx.compute<number>(primes, below) },
    * });
    * ```
@@ -140,12 +137,11 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const counter = define({
+   * const counter = defineFunction({
    *   state: { count: crdt.counter() },
    *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
    * });
-   * const page = define({
+   * const page = defineFunction({
    *   state: {},
    *   handlers: { visit: (ctx) => ctx.send(counter, "visits").add(1) },
    * });
@@ -154,7 +150,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
   readonly send: <F extends AnyFunction>(target: F, key: string) => Sender<F>;
   /**
    * Adds another key to this run's transaction, to read and change it: all keys change, or none
-   * does. It must have the same `{tag}` as this key, both functions need `whenSplit: "refuse"`, and
+   * does. It must have the same `{tag}` as this key, neither function may have `whenSplit: "serve"`, and
    * the handler must be synchronous unless it runs within a `transaction`.
    *
    * @throws LatticeError `invalid_argument` if one of these conditions is not met; `aborted` while
@@ -163,11 +159,10 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const stock = define({
+   * const stock = defineFunction({
    *   state: { left: crdt.counter() },
    * });
-   * const order = define({
+   * const order = defineFunction({
    *   state: { placed: crdt.flag() },
    *   handlers: {
    *     // Call this on a key such as "{shop}order-1".
@@ -193,8 +188,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const reminder = define({
+   * const reminder = defineFunction({
    *   state: {},
    *   handlers: {
    *     set: (ctx, text: string) => ctx.schedule("ring", { inMs: 60_000 }, text),
@@ -220,8 +214,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const room = define({
+   * const room = defineFunction({
    *   state: { online: crdt.set<string>() },
    *   handlers: {
    *     join(ctx, name: string) {
@@ -268,8 +261,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const login = define({
+   * const login = defineFunction({
    *   state: { user: crdt.register("") },
    *   handlers: {
    *     begin(ctx, user: string) {
@@ -295,8 +287,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const room = define({
+   * const room = defineFunction({
    *   state: {},
    *   handlers: { typing: (ctx, name: string) => ctx.broadcast({ typing: name }) },
    * });
@@ -311,8 +302,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const order = define({
+   * const order = defineFunction({
    *   state: { paid: crdt.flag() },
    *   handlers: {
    *     pay(ctx) {

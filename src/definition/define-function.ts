@@ -107,9 +107,9 @@ type KnownEvents<E> = [E] extends [never] ? Nothing : E;
 
 /**
  * The return type of `defineFunction`, for the state `S`, the handlers `H` and the queries `Q`. With
- * `queries: undefined`, `Q` is inferred as the widest type, which is treated as no queries.
+ * `queries: undefined` or with any names, it has no known queries.
  */
-export type Definition<S, H, Q> = string extends keyof Q
+export type Definition<S, H, Q> = string extends (Q extends undefined ? string : keyof Q)
   ? FunctionDefinition<S, H, Nothing>
   : FunctionDefinition<S, H, Q>;
 
@@ -142,7 +142,7 @@ export type OtherParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions & {
    * Runs once when an entity expires, before any call can recreate it. It sees the state, may send
    * calls, and keeps the entity if it calls `ctx.expireIn`; other changes of the state are lost.
    */
-  readonly onExpire?: ((ctx: ContextOf<S, NoInfer<E>>) => unknown) | undefined;
+  readonly onExpire?: ((ctx: ContextOf<NoInfer<S>, NoInfer<E>>) => unknown) | undefined;
   /**
    * Upgrades state written by an older `version`. It runs before the next call of each key, and
    * again whenever older code has written since, so it must only add data and must be idempotent.

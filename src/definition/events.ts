@@ -58,8 +58,7 @@ export interface Emitter<E> {
    * ```ts
    * import { defineFunction, event } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const order = define({
+   * const order = defineFunction({
    *   state: {},
    *   events: { paid: event<{ amount: number }>() },
    *   handlers: { pay: (ctx, amount: number) => ctx.emit("paid", { amount }) },
@@ -167,12 +166,11 @@ export function event<D = undefined>(): StandardSchema<D> {
  * ```ts
  * import { crdt, defineFunction, event, on } from "latticework";
  *
- * const define = defineFunction.with({ strict: true });
- * const order = define({
+ * const order = defineFunction({
  *   state: {},
  *   events: { paid: event<number>() },
  * });
- * const revenue = define({
+ * const revenue = defineFunction({
  *   state: { total: crdt.counter() },
  *   handlers: { add: (ctx, amount: number) => ctx.state.total.add(amount) },
  *   follows: [on(order.events.paid, () => "all", "add")],

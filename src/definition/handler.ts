@@ -32,8 +32,7 @@ export interface CheckedHandler<C, In, Out, R> {
  * import { crdt, defineFunction, handler } from "latticework";
  * import { z } from "zod";
  *
- * const define = defineFunction.with({ strict: true });
- * const counter = define({
+ * const counter = defineFunction({
  *   state: { count: crdt.counter() },
  *   handlers: { add: handler(z.number().positive(), (ctx, by) => ctx.state.count.add(by)) },
  * });

@@ -31,8 +31,7 @@ export interface InternalMark {
  * ```ts
  * import { crdt, defineFunction, internal } from "latticework";
  *
- * const define = defineFunction.with({ strict: true });
- * const account = define({
+ * const account = defineFunction({
  *   state: { balance: crdt.counter() },
  *   handlers: { credit: internal((ctx, amount: number) => ctx.state.balance.add(amount)) },
  * });

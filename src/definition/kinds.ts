@@ -295,8 +295,7 @@ function record<T extends object>(
  * ```ts
  * import { crdt, defineFunction } from "latticework";
  *
- * const define = defineFunction.with({ strict: true });
- * const user = define({
+ * const user = defineFunction({
  *   state: { profile: crdt.record({ name: "", bio: "" }) },
  *   handlers: { describe: (ctx, bio: string) => ctx.state.profile.update({ bio }) },
  *   queries: { profile: (ctx) => ctx.state.profile.value },

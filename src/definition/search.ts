@@ -308,8 +308,7 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
    * import { crdt, defineFunction } from "latticework";
    * import { startNode } from "latticework/node";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const order = define({
+   * const order = defineFunction({
    *   state: { amount: crdt.register(0) },
    *   index: { amount: (state) => state.amount.value },
    * });

@@ -76,8 +76,7 @@ export interface Task<E = EventSchemas> {
    * ```ts
    * import { defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const monitor = define({
+   * const monitor = defineFunction({
    *   state: {},
    *   tasks: {
    *     probe: (task, url: string) =>
@@ -185,8 +184,7 @@ export interface TaskStarter<T> {
    * ```ts
    * import { crdt, defineFunction } from "latticework";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const trial = define({
+   * const trial = defineFunction({
    *   state: { expired: crdt.flag() },
    *   tasks: { wait: (task, days: number) => task.sleep("trial", days * 86_400_000) },
    *   handlers: {

@@ -15,7 +15,7 @@ export interface Transactional<C, A extends readonly unknown[], R, I = never> {
  * Makes all that a handler does, and all that it calls with `ctx.get`, take effect together or not
  * at all, as if nothing else ran meanwhile. Around a query, it reads several keys at one moment.
  *
- * Every function with state that takes part needs `whenSplit: "refuse"`. After a conflict the
+ * A function with `whenSplit: "serve"` cannot take part. After a conflict the
  * handlers run again, so leave outside effects to `ctx.afterCommit` or a task. Await all that
  * you begin, or the transaction fails with `invalid_argument`. The full order of wrappers is
  * `internal(transaction(handler(schema, run)))`.
@@ -24,8 +24,7 @@ export interface Transactional<C, A extends readonly unknown[], R, I = never> {
  * ```ts
  * import { crdt, defineFunction, internal, transaction } from "latticework";
  *
- * const define = defineFunction.with({ strict: true });
- * const wallet = define({
+ * const wallet = defineFunction({
  *   state: { balance: crdt.counter() },
  *   handlers: {
  *     receive: internal((ctx, amount: number) => ctx.state.balance.add(amount)),

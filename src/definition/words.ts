@@ -18,8 +18,7 @@ export type Words = readonly string[] & { readonly "~words": true };
  * import { crdt, defineFunction, words } from "latticework";
  * import { startNode } from "latticework/node";
  *
- * const define = defineFunction.with({ strict: true });
- * const film = define({
+ * const film = defineFunction({
  *   state: { title: crdt.register(""), plot: crdt.register("") },
  *   index: { text: words((state) => [state.title.value, state.plot.value]) },
  * });

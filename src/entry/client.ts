@@ -35,8 +35,7 @@ export { LatticeError } from "../model/error.ts";
  * import { crdt, defineFunction } from "latticework";
  * import { connect } from "latticework/client";
  *
- * const define = defineFunction.with({ strict: true });
- * const counter = define({
+ * const counter = defineFunction({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

@@ -217,8 +217,7 @@ export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDispo
  * import { crdt, defineFunction } from "latticework";
  * import { startNode } from "latticework/node";
  *
- * const define = defineFunction.with({ strict: true });
- * const counter = define({
+ * const counter = defineFunction({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

@@ -274,8 +274,7 @@ const rules = {
  * import { crdt, defineFunction } from "latticework";
  * import { createTestCluster } from "latticework/testing";
  *
- * const define = defineFunction.with({ strict: true });
- * const counter = define({
+ * const counter = defineFunction({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

@@ -93,6 +93,6 @@ test("advice goes to dev, which prints it once, and not to each node's log", (t)
   const write = t.mock.method(process.stderr, "write", () => true);
   const advice: string[] = [];
   const logger = devLogger({ level: "warn" }, ["7400"], (text) => advice.push(text));
-  logger.warn("use watchReads", { advice: true });
-  assert.deepEqual([advice, write.mock.callCount()], [["use watchReads"], 0]);
+  logger.warn("give it a limit", { advice: true });
+  assert.deepEqual([advice, write.mock.callCount()], [["give it a limit"], 0]);
 });

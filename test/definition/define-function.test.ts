@@ -21,7 +21,7 @@ test("a definition is frozen data with its options filled in", () => {
   assert.deepEqual(definition.settings, {
     acks: "all",
     strictAcks: false,
-    whenSplit: "serve",
+    whenSplit: "refuse",
     deadlineMs: 30_000,
     watchState: undefined,
     ttlMs: undefined,
@@ -36,16 +36,17 @@ test("a definition is frozen data with its options filled in", () => {
 });
 
 test("defaults fill in what a function leaves out, as far as it can have them", () => {
-  const strict = defineFunction.with({ whenSplit: "refuse", acks: "all" }).with({ deadlineMs: 5 });
+  const own = defineFunction.with({ whenSplit: "serve", acks: "all" }).with({ deadlineMs: 5 });
   const optionsOf = ({ settings }: AnyFunction) => [
     settings.whenSplit,
     settings.acks,
     settings.deadlineMs,
   ];
-  assert.deepEqual(optionsOf(strict({ state: {}, whenSplit: undefined })), ["refuse", "all", 5]);
-  assert.deepEqual(optionsOf(strict({ state: {}, whenSplit: "serve" })), ["serve", "all", 5]);
-  assert.deepEqual(optionsOf(strict({ handlers })), ["serve", undefined, 5]);
-  assert.deepEqual(optionsOf(defineFunction({ state: {} })), ["serve", undefined, 30_000]);
+  assert.deepEqual(optionsOf(own({ state: {}, whenSplit: undefined })), ["serve", "all", 5]);
+  assert.deepEqual(optionsOf(own({ state: {}, whenSplit: "refuse" })), ["refuse", "all", 5]);
+  assert.deepEqual(optionsOf(own({ handlers })), ["serve", undefined, 5]);
+  assert.deepEqual(optionsOf(defineFunction({ state: {} })), ["refuse", undefined, 30_000]);
+  assert.deepEqual(optionsOf(defineFunction({ handlers })), ["serve", undefined, 30_000]);
   const brief = defineFunction.with({ ttlMs: 300 });
   assert.equal(brief({ state: {} }).settings.ttlMs, 300);
   assert.equal(brief({ state: {}, ttlMs: undefined }).settings.ttlMs, undefined);
@@ -53,22 +54,17 @@ test("defaults fill in what a function leaves out, as far as it can have them", 
     refuses(() => defineFunction.with(wrong as never), "invalid_argument", /^defineFunction\.with/);
 });
 
-test("strict chooses the safe defaults, which a function or a later with can change", () => {
-  const optionsOf = ({ settings: { strict, whenSplit, watchReads } }: AnyFunction) =>
-    [strict, whenSplit, watchReads].join();
-  const strict = defineFunction.with({ strict: true });
+test("strict and watchReads change nothing, and cannot be turned off", () => {
   const state = {};
-  assert.equal(optionsOf(strict.with({ acks: 1 })({ state })), "true,refuse,true");
-  assert.equal(
-    optionsOf(strict({ state, whenSplit: "serve", watchReads: false })),
-    "true,serve,false",
-  );
-  assert.equal(optionsOf(strict({ handlers })), "true,serve,");
-  assert.equal(optionsOf(strict.with({ strict: false })({ state })), ",serve,");
-  const serving = defineFunction.with({ whenSplit: "serve" });
-  assert.equal(optionsOf(serving.with({ strict: true })({ state })), "true,serve,true");
-  const misplaced = () => defineFunction({ state, strict: true } as never);
-  refuses(misplaced, "invalid_argument", /use defineFunction\.with/);
+  const released = defineFunction.with({ strict: true, watchReads: true });
+  for (const parts of [{ state }, { state, watchReads: true }, { handlers }] as const)
+    assert.deepEqual(released(parts as never).settings, defineFunction(parts as never).settings);
+  for (const [wrong, advice] of [
+    [() => released.with({ strict: false } as never), /strict cannot.*whenSplit: "serve"/],
+    [() => released.with({ watchReads: false } as never), /watchReads cannot.*Leave it out/],
+    [() => define({ state, watchReads: false }), /watchReads cannot.*Leave it out/],
+  ] as const)
+    refuses(wrong, "invalid_argument", advice);
 });
 
 test("only a definition that names no state is without one, and has no options about it", () => {

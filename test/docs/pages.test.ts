@@ -197,19 +197,6 @@ test("a block whose name has a folder is an excerpt of the Next.js template", ()
     assert.ok(unindented(files[name]).includes(unindented(code.replace(/.*\n/, ""))), code);
 });
 
-test("the examples define strict functions, unless a comment on the line says lenient", () => {
-  const definitions = ["README.md", ...["docs", "docs/guide"].flatMap(pagesIn)].flatMap((page) =>
-    readBlocks(path.join(repositoryRoot, page))
-      .flatMap(({ code }) => code.match(/^.*\bdefineFunction[(.<].*$/gm) ?? [])
-      .map((line) => `${page}: ${line}`),
-  );
-  assert.ok(definitions.length > 10);
-  assert.deepEqual(
-    definitions.filter((line) => !/\.with\(\{ strict: true|\/\/.*lenient/.test(line)),
-    [],
-  );
-});
-
 test("every npm script that a page names exists", () => {
   const { scripts } = JSON.parse(read("package.json")) as { scripts: Record<string, string> };
   const templates = new Map([

@@ -25,7 +25,7 @@ type Plan = "sleep" | "wait" | "fail";
 function release({ task = "work", isIndexed = false } = {}) {
   const order = defineFunction({
     state: { note: crdt.register(""), ended: crdt.counter() },
-    index: isIndexed ? { length: ({ note }) => note.value.length } : {},
+    index: isIndexed ? { length: ({ note }) => note.value.length } : undefined,
     tasks: {
       async [task](run: Task, plan: Plan) {
         if (plan === "fail") throw new Error("declined");

@@ -20,7 +20,7 @@ const shop = defineFunction({
   handlers: {
     buy: handler(z.object({ sku: z.string(), count: z.number().default(1) }), () => undefined),
     plant: handler(tree, () => undefined),
-    on: handler(z.date(), () => undefined),
+    on: handler(z.instanceof(Uint8Array), () => undefined),
     by: handler(v.string(), () => undefined),
     audit: internal(() => undefined),
   },
@@ -127,7 +127,7 @@ test("different schemas of one name stay apart, and data that looks like a refer
 test("a part that JSON Schema cannot express leaves the rest of an input typed", async () => {
   const handlers = {
     zod: taking(z.object({ any: z.instanceof(Uint8Array), sku: z.string() })),
-    ark: handler(type({ any: "Date", sku: "string" }), () => undefined),
+    ark: handler(type({ any: type.instanceOf(Uint8Array), sku: "string" }), () => undefined),
   };
   const document = await documentOf({ functions: { shop: defineFunction({ handlers }) } });
   for (const name of Object.keys(handlers)) {

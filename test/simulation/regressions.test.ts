@@ -23,6 +23,7 @@ import { jitteryLink } from "../../src/testing/simulated-network.ts";
 import { slowTest } from "../support/is-thorough.ts";
 
 const tally = defineFunction({
+  whenSplit: "serve",
   state: { sum: crdt.counter() },
   handlers: {
     add(ctx, by: number) {

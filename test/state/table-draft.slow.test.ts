@@ -98,9 +98,9 @@ test("values are copies, and one that is changed but not written back is noticed
   const value = rows.range()[0]![1] as { n: number };
   value.n = 2;
   assert.equal(rows.get("a"), value);
-  assert.equal(draft.unsaved?.[0]?.isRefused, true);
+  assert.deepEqual(draft.unsaved?.path, ["rows"]);
   rows.set("a", value);
-  assert.deepEqual(draft.unsaved, []);
+  assert.equal(draft.unsaved, undefined);
   value.n = 3;
   (draft.view.rows.get("a") as { n: number }).n = 4;
   assert.deepEqual(rows.get("a"), { n: 2 });

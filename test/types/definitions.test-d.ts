@@ -79,9 +79,7 @@ export const narrowing = [
   },
 ];
 
-// Programs use the type of `defineFunction` to name any definition, and any handle.
-declare const returned: ReturnType<typeof defineFunction>;
-returned satisfies AnyFunction;
+// Programs use `any` to name any handle.
 export const anyHandle = <F extends AnyFunction>(handle: Handle<F>): Handle<typeof untyped> =>
   handle;
 declare const untyped: ReturnType<typeof JSON.parse>;

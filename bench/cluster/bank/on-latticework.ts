@@ -9,7 +9,6 @@ import { durableNodes } from "../durable-nodes.ts";
 import { accountCountOf, customersOf, type Transfer } from "./customers.ts";
 
 const account = defineFunction({
-  whenSplit: "refuse",
   state: { balance: crdt.counter() },
   handlers: {
     deposit: (ctx, amount: number) => ctx.state.balance.add(amount),

@@ -1,14 +1,12 @@
 // bulk.ts
 import { crdt, defineFunction, internal } from "latticework";
 
-const define = defineFunction.with({ strict: true });
-
 type Link = { owner: string; url: string; isBanned: boolean };
 /** UPDATE links SET … WHERE owner = …, or DELETE FROM links WHERE owner = … */
 export type Statement = { owner: string; change: Partial<Link> | "delete" };
 type Batch = { statement: Statement; keys: string[]; cursor?: string | undefined };
 
-export const link = define({
+export const link = defineFunction({
   state: { row: crdt.record<Link>({ owner: "", url: "", isBanned: false }) },
   index: { owner: ({ row }) => row.get("owner") },
   handlers: {
@@ -24,7 +22,7 @@ export const link = define({
   queries: { owner: (ctx) => ctx.state.row.get("owner") },
 });
 
-export const job = define({
+export const job = defineFunction({
   state: { progress: crdt.record({ status: "new", changedCount: 0, leftOutCount: 0 }) },
   handlers: {
     start(ctx, statement: Statement): void {

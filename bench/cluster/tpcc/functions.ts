@@ -53,7 +53,6 @@ const districtState = {
 
 /** Items never change, so each warehouse has a copy. */
 const catalog = defineFunction({
-  whenSplit: "refuse",
   state: { items: crdt.table<Item, number>() },
   handlers: {
     load(ctx, rows: Item[]) {
@@ -63,7 +62,6 @@ const catalog = defineFunction({
 });
 
 const stock = defineFunction({
-  whenSplit: "refuse",
   state: { rows: crdt.table<Stock, number>() },
   handlers: {
     load(ctx, rows: Stock[]) {
@@ -83,7 +81,6 @@ const stock = defineFunction({
 });
 
 const customer = defineFunction({
-  whenSplit: "refuse",
   state: {
     info: crdt.register<Omit<Customer, "data"> | null>(null),
     data: crdt.register(""),
@@ -118,7 +115,6 @@ const customer = defineFunction({
 });
 
 const order = defineFunction({
-  whenSplit: "refuse",
   state: { head: crdt.register<OrderHead | null>(null), lines: crdt.register<readonly Line[]>([]) },
   handlers: {
     load({ state }, { lines, ...head }: Order) {
@@ -133,7 +129,6 @@ const order = defineFunction({
 });
 
 const warehouse = defineFunction({
-  whenSplit: "refuse",
   state: siteState,
   handlers: {
     load({ state }, { ytd, ...info }: Site) {
@@ -147,7 +142,6 @@ const warehouse = defineFunction({
 });
 
 const district = defineFunction({
-  whenSplit: "refuse",
   state: districtState,
   handlers: {
     load({ state }, input: Site & { names: Name[]; undelivered: number[] }) {

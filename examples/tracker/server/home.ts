@@ -1,9 +1,9 @@
 /** A user's name and teams. The key is the username, and each user is granted only their own. */
-import { define } from "./define.ts";
+import { defineFunction } from "latticework";
 import { team } from "./team.ts";
 import { user } from "./user.ts";
 
-export const home = define({
+export const home = defineFunction({
   queries: {
     async overview(ctx) {
       const teams = [];

@@ -1,7 +1,6 @@
 /** An issue with its comments. Only its team reads and changes it. */
-import { crdt, internal, words } from "latticework";
+import { crdt, defineFunction, internal, words } from "latticework";
 import { z } from "zod";
-import { define } from "./define.ts";
 
 export const status = z.enum(["open", "started", "done"]);
 export type Status = z.output<typeof status>;
@@ -15,7 +14,7 @@ const Head = z.object({
 });
 const Comment = z.object({ author: z.string(), text: z.string(), at: z.number() });
 
-export const issue = define({
+export const issue = defineFunction({
   state: {
     head: crdt.record(Head),
     comments: crdt.table<z.output<typeof Comment>, number>(Comment),

@@ -1,9 +1,8 @@
 /** Signing up and signing in, which both return a token. Guests may call nothing else. */
 import { randomUUID, timingSafeEqual } from "node:crypto";
-import { handler } from "latticework";
+import { defineFunction, handler } from "latticework";
 import { z } from "zod";
 import { tokenFor } from "./auth.ts";
-import { define } from "./define.ts";
 import { refuse, text, username } from "./inputs.ts";
 import { user } from "./user.ts";
 
@@ -12,7 +11,7 @@ const password = z.string().min(10, "Passwords have at least 10 characters.").ma
 const credentials = z.object({ username, password });
 const newUser = credentials.extend({ name: text(60) });
 
-export const session = define({
+export const session = defineFunction({
   handlers: {
     signUp: handler(newUser, async (ctx, { username, name, password }) => {
       const salt = randomUUID();

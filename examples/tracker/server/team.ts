@@ -5,9 +5,8 @@
  * A team's key is `{id}`, and those of its issues are `{id}1`, `{id}2` and so on. Keys with the same
  * part in braces are stored together, so `ctx.transact` can change them in one commit.
  */
-import { crdt, handler, type QueryContext } from "latticework";
+import { crdt, defineFunction, handler, type QueryContext } from "latticework";
 import { z } from "zod";
-import { define } from "./define.ts";
 import { refuse, text, username } from "./inputs.ts";
 import { issue, status } from "./issue.ts";
 import { user } from "./user.ts";
@@ -25,7 +24,7 @@ const state = {
 };
 type Context = QueryContext<typeof state>;
 
-export const team = define({
+export const team = defineFunction({
   state,
   index: { name: ({ name }) => name.value, member: ({ members }) => [...members.values()] },
   handlers: {

@@ -1,7 +1,6 @@
 /** A user's account. The key is the username. */
-import { crdt, handler, internal } from "latticework";
+import { crdt, defineFunction, handler, internal } from "latticework";
 import { z } from "zod";
-import { define } from "./define.ts";
 import { text } from "./inputs.ts";
 
 type Password = { salt: string; hash: string };
@@ -9,7 +8,7 @@ type Password = { salt: string; hash: string };
 const attemptsMax = 10;
 const attemptWindowMs = 5 * 60_000;
 
-export const user = define({
+export const user = defineFunction({
   state: {
     name: crdt.register(""),
     password: crdt.register<Password | null>(null),

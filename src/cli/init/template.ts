@@ -19,10 +19,7 @@ export interface Template {
 export const functionsFile = `/** Each key, such as cart/alice, has a state of its own, which lives beside this code. */
 import { crdt, defineFunction } from "latticework";
 
-// Strict functions have the safe defaults, and refuse common mistakes.
-const define = defineFunction.with({ strict: true });
-
-export const cart = define({
+export const cart = defineFunction({
   whenSplit: "serve", // additions merge, so both sides of a split network can take them
   state: { items: crdt.map(crdt.counter()) },
   handlers: {

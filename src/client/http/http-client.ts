@@ -91,8 +91,7 @@ interface Loop {
  * import { crdt, defineFunction } from "latticework";
  * import { httpClient } from "latticework/http";
  *
- * const define = defineFunction.with({ strict: true });
- * const counter = define({
+ * const counter = defineFunction({
  *   state: { count: crdt.counter() },
  *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
  * });

@@ -77,8 +77,7 @@ type HandleWatching<S, Q> =
          * import { crdt, defineFunction } from "latticework";
          * import { connect } from "latticework/client";
          *
-         * const define = defineFunction.with({ strict: true });
-         * const counter = define({
+         * const counter = defineFunction({
          *   state: { count: crdt.counter() },
          *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
          * });
@@ -140,8 +139,7 @@ export interface HandleMembers<F, D, I> {
    * import { crdt, defineFunction } from "latticework";
    * import { connect } from "latticework/client";
    *
-   * const define = defineFunction.with({ strict: true });
-   * const counter = define({
+   * const counter = defineFunction({
    *   state: { count: crdt.counter() },
    *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
    * });

@@ -41,9 +41,8 @@ export type Fitting<In, S extends readonly Stage[]> = S extends readonly [
  * import { crdt, defineFunction, pipe } from "latticework";
  * import { startNode } from "latticework/node";
  *
- * const define = defineFunction.with({ strict: true });
- * const cart = define({ state: {}, handlers: { checkOut: () => 42 } });
- * const till = define({
+ * const cart = defineFunction({ state: {}, handlers: { checkOut: () => 42 } });
+ * const till = defineFunction({
  *   state: { cash: crdt.counter() },
  *   handlers: { add: (ctx, amount: number) => ctx.state.cash.add(amount) },
  * });

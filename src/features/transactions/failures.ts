@@ -16,7 +16,7 @@ export function locksLost(): LatticeError {
 }
 
 export function servesSplit(functionName: string): LatticeError {
-  const advice = `give ${functionName} the option whenSplit: "refuse", or use it outside the transaction`;
+  const advice = `remove whenSplit: "serve" from ${functionName}, or use it outside the transaction`;
   return new LatticeError(
     "invalid_argument",
     `a transaction cannot use keys that merge: ${advice}`,

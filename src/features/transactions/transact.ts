@@ -67,7 +67,7 @@ function problemOf(turn: Turn, other: EntityAddress, { registry }: Runtime): str
     registry.find(other.functionName),
   ]) {
     if (isStateless) return `${name} has no state`;
-    if (settings.whenSplit !== "refuse") return `give ${name} the option whenSplit: "refuse"`;
+    if (settings.whenSplit !== "refuse") return `remove whenSplit: "serve" from ${name}`;
   }
   if (routingKey(own.functionName, own.key) !== routingKey(other.functionName, other.key)) {
     const advice =

@@ -24,7 +24,7 @@ export async function conflictsOf(node: LatticeNode, principal: Principal): Prom
       });
       return {
         what: `merging the sides of a split overrode ${counted(count, "acknowledged write")}, such as in ${[...new Set(examples)].join(", ")}`,
-        advice: `check these keys, which the log of ${id} lists; set whenSplit: "refuse" where no update may be lost`,
+        advice: `check these keys, which the log of ${id} lists; remove whenSplit: "serve" where no update may be lost`,
       };
     });
   return [...degraded, ...overridden];

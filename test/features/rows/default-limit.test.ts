@@ -7,8 +7,8 @@ import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const state = { visits: crdt.table<number, number>() };
-const linkOf = (strict: boolean) =>
-  defineFunction.with({ strict })({
+const linkOf = () =>
+  defineFunction({
     state,
     handlers: {
       fill({ state }, count: number) {
@@ -24,9 +24,9 @@ const linkOf = (strict: boolean) =>
 const indexed = defineFunction({
   state,
   index: { count: ({ visits }) => visits.range().length },
-  handlers: linkOf(false).handlers,
+  handlers: linkOf().handlers,
 });
-const functions = { strict: linkOf(true), lenient: linkOf(false), indexed };
+const functions = { link: linkOf(), other: linkOf(), indexed };
 const cut = "visits.range() has no limit, so it returned only the first 100 rows";
 
 test("a node warns once of each reader whose range the default limit has cut short", async () => {
@@ -42,8 +42,8 @@ test("a node warns once of each reader whose range the default limit has cut sho
   cluster.start("a", { join: [] });
   await cluster.time.sleep(1_000);
   const run = <T>(call: PromiseLike<T>) => cluster.time.settled(Promise.resolve(call));
-  const get = (name: string) => cluster.running()[0]!.get<typeof functions.strict>(name, "k");
-  const link = get("strict");
+  const get = (name: string) => cluster.running()[0]!.get<typeof functions.link>(name, "k");
+  const link = get("link");
   warnings.length = 0;
 
   await run(link.fill(101));
@@ -53,27 +53,26 @@ test("a node warns once of each reader whose range the default limit has cut sho
   assert.deepEqual(warnings, []);
 
   for (const range of [{}, { gte: 0 }]) assert.equal(await run(link.count(range)), 100);
-  for (const name of ["lenient", "indexed"]) await run(get(name).fill(101));
-  await assert.rejects(run(get("lenient").refuse()), { code: "not_found" });
+  for (const name of ["other", "indexed"]) await run(get(name).fill(101));
+  await assert.rejects(run(get("other").refuse()), { code: "not_found" });
   await cluster.time.sleep(5_000);
-  const readers = ["indexed", "lenient.refuse", "strict.count"];
+  const readers = ["indexed", "other.refuse", "link.count"];
   assert.deepEqual(
     warnings.sort(),
     readers.map((reader) => `${reader}: ${cut}`),
   );
 });
 
-test("a test cluster warns once of a strict function's range without a limit, even on no rows", async (t) => {
+test("a test cluster warns once of a range without a limit, even on no rows", async (t) => {
   const { mock } = t.mock.method(console, "warn", () => undefined);
   await using cluster = await createTestCluster({ functions });
-  await cluster.client.get("lenient", "a").count({});
-  await cluster.client.get("strict", "a").count({ limit: 100 });
+  await cluster.client.get("link", "a").count({ limit: 100 });
   assert.equal(mock.callCount(), 0);
-  for (const key of "abcdefgh") await cluster.client.get("strict", key).count({});
-  await cluster.client.get("lenient", "a").fill(101);
-  await cluster.client.get("lenient", "a").count({});
+  for (const key of "abcdefgh") await cluster.client.get("link", key).count({});
+  await cluster.client.get("other", "a").fill(101);
+  await cluster.client.get("other", "a").count({});
   assert.match(
     mock.calls.map((call) => String(call.arguments[0])).join("\n"),
-    /^latticework: strict\.count: visits.* once there are more.*\nlatticework: lenient\.count: .*left out.*$/,
+    /^latticework: link\.count: visits.* once there are more.*\nlatticework: other\.count: .*left out.*$/,
   );
 });

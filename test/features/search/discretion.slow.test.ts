@@ -5,6 +5,7 @@ import { searcherOf } from "../../../src/client/searcher.ts";
 import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
+import { KeyRing } from "../../../src/features/search/cursor-keys/key-ring.ts";
 import { secretsName } from "../../../src/features/search/cursor-keys/key-store.ts";
 import { spanOf } from "../../../src/model/cursor-span.ts";
 import { collect } from "../../support/collect.ts";
@@ -146,8 +147,8 @@ test("cursors show neither key, value nor length, and are equal on all nodes", a
   assertNoDefects();
 });
 
-test("a strict function takes only encrypted cursors of the same function and order", async () => {
-  const { fill, run, node, page: lenientPage } = await started(three);
+test("a function takes only encrypted cursors of the same function and order", async () => {
+  const { fill, run, node, page: otherPage } = await started(three);
   await fill();
   for (const key of ["x", "y"]) await run(node().get<typeof refund>("refund", key).set(1));
   const page = (ranking: Ranking, id?: string) =>
@@ -156,7 +157,7 @@ test("a strict function takes only encrypted cursors of the same function and or
   const second = await page({ cursor: first }, "b");
   assert.deepEqual(keysOf(second), [keys[1]]);
   assert.deepEqual(keysOf(await page({ cursor: spanOf(first, second.cursor!) }, "c")), [keys[1]]);
-  assert.deepEqual(keysOf(await lenientPage({ cursor: first })), [keys[1]]);
+  assert.deepEqual(keysOf(await otherPage({ cursor: first })), [keys[1]]);
   const forged = Buffer.from('["cents",false,"",4712,"order"]').toString("base64url");
   const ofRefunds = (await page({ ofRefunds: true })).cursor;
   const ofOtherOrder = (await page({ descending: true })).cursor;
@@ -164,17 +165,18 @@ test("a strict function takes only encrypted cursors of the same function and or
     await assert.rejects(page({ cursor }), { code: "invalid_argument", message: /earlier page/ });
 });
 
-test("plain and encrypted cursors work in every other search", async () => {
+test("a node takes plain and encrypted cursors, and a function also those that 0.8.0 has encrypted", async () => {
   const { fill, page, run, node } = await started(["a"]);
   await fill();
   const own = searcherOf<typeof functions>(node().searches);
   const found = own.find("order", {}, { order: "cents", limit: 1 });
   const ofRelease = Buffer.from('["cents",false,"ann",4711]').toString("base64url");
   assert.equal((await run(found.page().then())).cursor, ofRelease);
-  const second = await page({ cursor: ofRelease });
+  const nameless = await run(new KeyRing(node().parts.runtime).seal(ofRelease));
+  const second = await page({ cursor: nameless });
   assert.deepEqual(keysOf(second), [keys[1]]);
   assert.deepEqual(keysOf(await run(found.page({ cursor: second.cursor }).then())), [keys[2]]);
-  assert.deepEqual(keysOf(await page({ cursor: spanOf(ofRelease, second.cursor!) })), [keys[1]]);
+  assert.deepEqual(keysOf(await page({ cursor: spanOf(nameless, second.cursor!) })), [keys[1]]);
 });
 
 test("a cursor of another cluster, or a damaged one, is refused as the caller's mistake", async () => {

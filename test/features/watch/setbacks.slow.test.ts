@@ -44,7 +44,6 @@ const row = defineFunction({
 const plan = defineFunction({
   deadlineMs: 500,
   state: { looks: crdt.counter() },
-  watchReads: true,
   handlers: {},
   queries: {
     async get(ctx, key: string) {

@@ -35,7 +35,6 @@ const ledgerWith = (suffix: string) =>
 const ledger = ledgerWith("");
 
 const pointer = defineFunction({
-  watchReads: true,
   state: { to: crdt.register("k") },
   handlers: { point: (ctx, to: string) => ctx.state.to.set(to) },
   queries: {

@@ -69,13 +69,12 @@ export const asked = (ctx: StatelessContext) => ctx.get(order, "1");
 export const counted = <F extends AnyFunction>(ctx: StatelessContext, target: F) =>
   ctx.total(target);
 
-export const strict = defineFunction.with({ strict: true });
-export const lenient = strict.with({ strict: false });
+export const durable = defineFunction.with({ acks: "durable" });
 export const box = <T>(initial: T) =>
-  strict({
+  durable({
     state: { content: crdt.register<T>(initial) },
     handlers: { put: (ctx, content: T) => ctx.state.content.set(content) },
     queries: { content: (ctx) => ctx.state.content.value },
   });
 export const names = box([""]);
-export const greeter = strict({ queries: { greet: (ctx) => ctx.key } });
+export const greeter = durable({ queries: { greet: (ctx) => ctx.key } });

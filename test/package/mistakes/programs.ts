@@ -11,8 +11,6 @@ export interface Program {
   readonly wanted?: { readonly line: number; readonly words: RegExp };
 }
 
-const definers = { plain: "defineFunction", strict: "defineFunction.with({ strict: true })" };
-
 const wrappers: Readonly<Record<string, (run: string) => string>> = {
   bare: (run) => run,
   internal: (run) => `internal(${run})`,
@@ -76,7 +74,7 @@ useWatch((client) => client.get("it", "a").watch("cents")).value?.toFixed();
 useCall((client, by: number) => client.get("it", "a").pay(by), {
   optimistic: (guess, by) => guess.updateAll("it", "cents", (cents) => cents + by),
 });
-define({
+defineFunction({
   state: {},
   handlers: {
     async use(ctx) {
@@ -91,14 +89,14 @@ for await (const { values } of client.find("it", { cents: { gt: 1 } }, { order: 
 (await client.find("it", { text: { words: "a" } }).page({ query: "cents" })).items.map(({ result }) => result.toFixed());
 (await http.find("it", {}).page({ query: "cents" })).items.map(({ result }) => result.toFixed());
 (await client.total("it", { by: "cents", sum: "cents" })).groups.map(({ value }) => value.toFixed());
-define({
+defineFunction({
   state: {},
   handlers: { change: (ctx) => ctx.transact(it, "a").state.cents.add(1) },
   queries: { list: (ctx) => ctx.find(it, { cents: 1 }, { order: "cents" }).page({ query: "cents" }) },
 });`;
   const ofFull = `
 for await (const one of client.get("it", "a").events()) if (one.type === "paid") one.data.toFixed();
-define({
+defineFunction({
   state: {},
   handlers: { note: (ctx, cents: number) => ctx.transact(it, "a").emit("paid", cents) },
   follows: [on(it.events.paid, (cents) => cents.toFixed(), "note")],
@@ -106,11 +104,11 @@ define({
   return always + (sort === "stateless" ? "" : ofState) + (sort === "full" ? ofFull : "");
 }
 
-function program(definer: string, sort: Sort, wrapper: string, mistake?: Mistake): Program {
+function program(sort: Sort, wrapper: string, mistake?: Mistake): Program {
   const wrap = wrappers[wrapper]!;
   const parts = definition(sort, wrap);
-  const before = [...head.split("\n"), `const define = ${definer};`, "const it = define({"];
-  const name = `${definer}, ${sort}, ${wrapper}: ${mistake?.text ?? "no mistake"}`;
+  const before = [...head.split("\n"), "const it = defineFunction({"];
+  const name = `${sort}, ${wrapper}: ${mistake?.text ?? "no mistake"}`;
   const textOf = (lines: string[]): string => [...before, ...lines, "});", uses(sort)].join("\n");
   if (mistake === undefined) return { name, text: textOf(parts) };
   const { group, text, words } = mistake;
@@ -125,12 +123,10 @@ function program(definer: string, sort: Sort, wrapper: string, mistake?: Mistake
 export function programs(): Program[] {
   const sorts: readonly Sort[] = ["stateless", "stateful", "full"];
   const names = Object.keys(wrappers);
-  return Object.entries(definers).flatMap(([mode, definer]) =>
-    sorts.flatMap((sort, turn) => [
-      ...names.map((wrapper) => program(definer, sort, wrapper)),
-      ...mistakes
-        .filter((one) => one.sorts.includes(sort) && (mode === "strict" || !one.isStrictOnly))
-        .map((one, index) => program(definer, sort, names[(index + turn) % names.length]!, one)),
-    ]),
-  );
+  return sorts.flatMap((sort, turn) => [
+    ...names.map((wrapper) => program(sort, wrapper)),
+    ...mistakes
+      .filter((one) => one.sorts.includes(sort))
+      .map((one, index) => program(sort, names[(index + turn) % names.length]!, one)),
+  ]);
 }

@@ -9,20 +9,19 @@ export interface Mistake {
   readonly text: string;
   readonly words: RegExp;
   readonly sorts: readonly Sort[];
-  readonly isStrictOnly: boolean;
 }
 
 type Row = readonly [group: string, text: string, words: RegExp];
 
-function rows(sorts: readonly Sort[], isStrictOnly: boolean, list: readonly Row[]): Mistake[] {
-  return list.map(([group, text, words]) => ({ group, text, words, sorts, isStrictOnly }));
+function rows(sorts: readonly Sort[], list: readonly Row[]): Mistake[] {
+  return list.map(([group, text, words]) => ({ group, text, words, sorts }));
 }
 
 const all = ["stateless", "stateful", "full"] as const;
 const withState = ["stateful", "full"] as const;
 
 export const mistakes: readonly Mistake[] = [
-  ...rows(all, false, [
+  ...rows(all, [
     [
       "options",
       'descripton: ""',
@@ -47,13 +46,16 @@ export const mistakes: readonly Mistake[] = [
     ["handlers", "wrong: handler(z.string, (ctx) => ctx.key)", /StandardSchema/],
     ["queries", "wrong: (ctx) => ctx.sleep(1)", /'sleep' does not exist/],
   ]),
-  ...rows(["stateless"], false, [
-    ["options", "ttlMs: 5", /ttlMs is about state/],
-    ["options", 'whenSplit: "refuse"', /whenSplit is about state/],
-    ["options", "onExpire: () => undefined", /onExpire is about state/],
-    ["handlers", "wrong: (ctx) => ctx.state", /'state' does not exist/],
-  ]),
-  ...rows(withState, false, [
+  ...rows(
+    ["stateless"],
+    [
+      ["options", "ttlMs: 5", /ttlMs is about state/],
+      ["options", 'whenSplit: "refuse"', /whenSplit is about state/],
+      ["options", "onExpire: () => undefined", /onExpire is about state/],
+      ["handlers", "wrong: (ctx) => ctx.state", /'state' does not exist/],
+    ],
+  ),
+  ...rows(withState, [
     ["options", 'whenSplit: "wait"', /'"wait"' is not assignable/],
     ["options", "migrate: (state, from: string) => state.cents.add(from.length)", /'from'/],
     ["options", "documents: { write: true }", /'read' is missing/],
@@ -69,19 +71,22 @@ export const mistakes: readonly Mistake[] = [
     ["follows", 'on(source.events.said, "pay")', /'string' is not assignable to type 'number'/],
     ["follows", 'on(source.events.sad, "pay")', /'sad' does not exist/],
   ]),
-  ...rows(["full"], false, [
-    ["events", "sent: event", /StandardSchema/],
-    ["events", "sent: { id: z.string() }", /StandardSchema/],
+  ...rows(
+    ["full"],
     [
-      "tasks",
-      "two: (task, a: number, b: number) => task.id + a + b",
-      /two can take only one input/,
+      ["events", "sent: event", /StandardSchema/],
+      ["events", "sent: { id: z.string() }", /StandardSchema/],
+      [
+        "tasks",
+        "two: (task, a: number, b: number) => task.id + a + b",
+        /two can take only one input/,
+      ],
+      ["tasks", 'call: (task) => task.call("ad")', /'"ad"' is not assignable/],
+      ["handlers", 'wrong: (ctx) => ctx.emit("paid", "much")', /'string' is not assignable/],
+      ["handlers", 'wrong: (ctx) => ctx.start("weight", 1)', /'"weight"' is not assignable/],
     ],
-    ["tasks", 'call: (task) => task.call("ad")', /'"ad"' is not assignable/],
-    ["handlers", 'wrong: (ctx) => ctx.emit("paid", "much")', /'string' is not assignable/],
-    ["handlers", 'wrong: (ctx) => ctx.start("weight", 1)', /'"weight"' is not assignable/],
-  ]),
-  ...rows(all, true, [
+  ),
+  ...rows(all, [
     [
       "handlers",
       "at: (ctx, input: { at: Date }) => ctx.key + input.at",
@@ -139,7 +144,7 @@ export const mistakes: readonly Mistake[] = [
       /result\.at\[…\] is a Date/,
     ],
   ]),
-  ...rows(withState, true, [
+  ...rows(withState, [
     ["state", "at: crdt.register(new Date())", /state\.at is a Date: use a number/],
     ["state", "row: crdt.record({ paidAt: null as Date | null })", /state\.row\.paidAt is a Date/],
     ["state", "byId: crdt.map<{ ids: Set<string> }>()", /state\.byId\[…\]\.ids is a Set/],
@@ -159,10 +164,13 @@ export const mistakes: readonly Mistake[] = [
       /result\.cents is an object with methods/,
     ],
   ]),
-  ...rows(["full"], true, [
-    ["events", "sent: event<{ at: Date }>()", /events\.sent\.at is a Date/],
-    ["events", "sent: z.coerce.date()", /events\.sent is a Date/],
-    ["tasks", 'until: (task, at: Date) => task.sleepUntil("then", at)', /input is a Date/],
-    ["tasks", "now: async () => new Date()", /result is a Date/],
-  ]),
+  ...rows(
+    ["full"],
+    [
+      ["events", "sent: event<{ at: Date }>()", /events\.sent\.at is a Date/],
+      ["events", "sent: z.coerce.date()", /events\.sent is a Date/],
+      ["tasks", 'until: (task, at: Date) => task.sleepUntil("then", at)', /input is a Date/],
+      ["tasks", "now: async () => new Date()", /result is a Date/],
+    ],
+  ),
 ];

@@ -120,21 +120,6 @@ test("a change of a stored value that is not written back is refused, and reache
   assert.deepEqual(stateOf("b"), empty);
 });
 
-test("a changed copy of a list, a document or a nested collection is logged, once for each handler", () => {
-  for (const [field, source] of [
-    ["todos", "s.todos.get(0).done = true"],
-    ["todos", "s.todos.toArray().push(1)"],
-    ["board", "s.board.value.title = 'x'"],
-    ["groups", "s.groups.get('g').push(2)"],
-  ] as const) {
-    const { run, stage } = staged();
-    run("s.todos.push({ done: false }); s.groups.at('g').add(1)");
-    assert.deepEqual([run(source).end, run(source).end], ["done", "done"]);
-    assert.equal(stage.warnings.length, 1, source);
-    assert.match(stage.warnings[0]!, new RegExp(`not written back.*field: '${field}'`));
-  }
-});
-
 test("arguments that a write would drop are refused", () => {
   const { run, refusalOf, stateOf } = staged();
   run("s.items.set('5', 1); s.sums.at('5').add(1); [1, 2].forEach(s.members.add, s.members)");

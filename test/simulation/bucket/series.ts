@@ -11,7 +11,6 @@ import { plainOf } from "../../../src/state/plain.ts";
 import { committedEntity } from "../judges/committed-entity.ts";
 
 export const series = defineFunction({
-  whenSplit: "refuse",
   state: { numbers: crdt.set<number>() },
   handlers: { add: (ctx, number: number) => ctx.state.numbers.add(number) },
 });

@@ -20,7 +20,6 @@ const valueBytes = 2_000;
 const bulkBytes = 20_000;
 
 const sink = defineFunction({
-  whenSplit: "refuse",
   state: { value: crdt.register("") },
   handlers: {
     write({ state }, value: string): string {
@@ -32,7 +31,6 @@ const sink = defineFunction({
 
 /** Its calls need the links between the nodes, even where a majority of the owners does not. */
 const source = defineFunction({
-  whenSplit: "refuse",
   state: {},
   handlers: {
     pass: (ctx, { to, value }: { readonly to: string; readonly value: string }): Promise<string> =>

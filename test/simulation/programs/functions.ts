@@ -140,7 +140,6 @@ export function functionsOf(product: typeof main, program: Program, world: World
     string,
     (ctx: Context, run: Run) => Promise<void>
   >;
-  const define = defineFunction.with({ strict: true });
   const state = { effects: crdt.list<Entry>() };
   const queries = {
     effects: (ctx: { state: { effects: ListView<Entry> } }) => ctx.state.effects.toArray(),
@@ -185,7 +184,7 @@ export function functionsOf(product: typeof main, program: Program, world: World
     return keep(ctx, { tag, amount: 1, value });
   }
 
-  const ledger = define({
+  const ledger = defineFunction({
     deadlineMs,
     state,
     handlers: {
@@ -199,7 +198,7 @@ export function functionsOf(product: typeof main, program: Program, world: World
     queries,
   });
 
-  const origin = define({
+  const origin = defineFunction({
     state,
     events: { due: event<{ tag: string; key: string }>() },
     handlers: {
@@ -210,7 +209,7 @@ export function functionsOf(product: typeof main, program: Program, world: World
     },
   });
 
-  const desk = define({
+  const desk = defineFunction({
     deadlineMs,
     state,
     follows: [on(origin.events.due, ({ key }) => key, "run")],
@@ -242,7 +241,7 @@ export function functionsOf(product: typeof main, program: Program, world: World
     },
   });
 
-  const till = define({
+  const till = defineFunction({
     deadlineMs,
     state,
     handlers: { run: transaction(run), ping: () => true },

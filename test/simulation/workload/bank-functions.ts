@@ -16,7 +16,6 @@ export type Payment = {
 
 /** Emits what it is given to the account that follows it, whose key it has. */
 const wire = defineFunction({
-  whenSplit: "refuse",
   state: {},
   eventsKept: 0,
   events: { paid: event<Payment>() },
@@ -24,7 +23,6 @@ const wire = defineFunction({
 });
 
 const safe = defineFunction({
-  whenSplit: "refuse",
   state: { balance: crdt.counter() },
   handlers: {
     add: (ctx, amount: number) => ctx.state.balance.add(amount),
@@ -37,7 +35,6 @@ const safe = defineFunction({
 
 /** Has the timers and the refused sends, which would end with an account that is closed. */
 const clerk = defineFunction({
-  whenSplit: "refuse",
   state: {},
   handlers: {
     defer: (ctx, payment: Payment) => void ctx.schedule("pass", { inMs: 5 }, payment),
@@ -50,7 +47,6 @@ const clerk = defineFunction({
 });
 
 const account = defineFunction({
-  whenSplit: "refuse",
   state: { balance: crdt.counter() },
   follows: [on(wire.events.paid, (_, key) => key, "take")],
   handlers: {
@@ -98,7 +94,6 @@ export type Move = { readonly id: string; readonly to: readonly string[]; readon
 
 /** The tills of a tag pay each other in transactions, so they add up to 0 at every position. */
 const till = defineFunction({
-  whenSplit: "refuse",
   state: { balance: crdt.counter(), moves: crdt.map(crdt.counter()) },
   handlers: {
     move(ctx, { id, to, amount }: Move): void {

@@ -17,7 +17,6 @@ export function shopFunctions(version: 1 | 2) {
     if (version === 2) total.cents!.add(100 * euros);
   };
   const order = defineFunction({
-    whenSplit: "refuse",
     version,
     state: (version === 1 ? { euros: orderState.euros } : orderState) as typeof orderState,
     ...(version === 2 && {
@@ -32,7 +31,6 @@ export function shopFunctions(version: 1 | 2) {
     },
   });
   const shop = defineFunction({
-    whenSplit: "refuse",
     state: { sold: crdt.counter() },
     tasks: {
       async fulfil(task, sale: Sale): Promise<void> {

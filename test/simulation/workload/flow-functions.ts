@@ -28,7 +28,6 @@ type Item = {
 const deadlineMs = 60;
 
 const producer = defineFunction({
-  whenSplit: "refuse",
   state: { send: crdt.counter(), event: crdt.counter() },
   eventsKept: 0,
   events: { made: event<Item>() },

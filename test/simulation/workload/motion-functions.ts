@@ -29,6 +29,7 @@ const queries = {
 };
 
 const press = defineFunction({
+  whenSplit: "serve",
   state,
   queries,
   watchState: true,
@@ -53,6 +54,7 @@ const press = defineFunction({
 });
 
 const kiosk = defineFunction({
+  whenSplit: "serve",
   state,
   queries,
   eventsKept: 0,
@@ -67,6 +69,7 @@ const kiosk = defineFunction({
 });
 
 const archive = defineFunction({
+  whenSplit: "serve",
   state,
   queries,
   follows: [on(kiosk.events.sold, (_, key) => [key, "all"], "keep")],
@@ -79,7 +82,6 @@ export const quitEntry = "quit";
 const subscriber = defineFunction({
   state,
   queries,
-  whenSplit: "refuse",
   follows: [on(press.events.printed, "read")],
   handlers: {
     subscribe: (ctx, key: string) => ctx.follow(press, key),
@@ -93,7 +95,6 @@ const subscriber = defineFunction({
 const lobby = defineFunction({
   state,
   queries,
-  whenSplit: "refuse",
   handlers: {
     enter: (ctx, id: string) => ctx.whileConnected("leave", id, { graceMs: 1_000 }),
     leave: (ctx, id: string) => note(ctx.state, id, ctx.random),

@@ -48,7 +48,6 @@ const subscriptionState = { plan: crdt.register<Plan | null>(null), runs: crdt.c
 
 const till = defineFunction({
   state: tillState,
-  whenSplit: "refuse",
   deadlineMs: renewalDeadlineMs,
   handlers: {
     async book(ctx, { entry, path: [next, ...path], holdMs }: Booking): Promise<void> {
@@ -62,7 +61,6 @@ const till = defineFunction({
 export function renewalFunctions(witness: RenewalWitness) {
   const subscription = defineFunction({
     state: subscriptionState,
-    whenSplit: "refuse",
     deadlineMs: renewalDeadlineMs,
     tasks: {
       async run(task, inMs: number): Promise<void> {

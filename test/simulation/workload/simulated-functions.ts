@@ -250,7 +250,6 @@ function makeDesk(find: (name: SimulatedFunctionName) => AnyFunction): AnyFuncti
 function makeLease(find: (name: SimulatedFunctionName) => AnyFunction): AnyFunction {
   return defineFunction({
     state: { lent: crdt.map<LendInput["to"]>() },
-    whenSplit: "refuse",
     deadlineMs: 20_000,
     handlers: {
       lend({ state, expireIn }, { id, to, forMs }: LendInput): void {

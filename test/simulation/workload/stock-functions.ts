@@ -40,7 +40,6 @@ export function stockFunctions(edition: Edition) {
   const column = (name: keyof StockValues) => (state: View<typeof stockState>) =>
     valuesOf(edition, state.lot.value)[name]!;
   const stock = defineFunction({
-    whenSplit: "refuse",
     state: stockState,
     index: {
       bin: column("bin"),

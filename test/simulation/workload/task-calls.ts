@@ -127,7 +127,6 @@ export class TaskCalls {
   #define() {
     return defineFunction({
       state: { effects: crdt.map(crdt.counter()) },
-      whenSplit: "refuse",
       deadlineMs: 20_000,
       tasks: {
         run: async (task, { id, stepMs, sleepMs, waitMs, refusalCount }: Plan) => {

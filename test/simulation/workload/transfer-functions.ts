@@ -41,7 +41,6 @@ export const purseState = {
 };
 
 const slip = defineFunction({
-  whenSplit: "refuse",
   state: { count: crdt.counter() },
   handlers: {
     flip: (ctx): void => (ctx.state.count.value > 0 ? ctx.delete() : ctx.state.count.add(1)),
@@ -50,7 +49,6 @@ const slip = defineFunction({
 
 export function transferFunctions(version: 1 | 2) {
   const purse = defineFunction({
-    whenSplit: "refuse",
     version,
     state: purseState,
     ...(version === 2 && {
@@ -91,7 +89,6 @@ export function transferFunctions(version: 1 | 2) {
   });
 
   const receipts = defineFunction({
-    whenSplit: "refuse",
     state: { counts: crdt.map(crdt.counter()) },
     follows: [on(purse.events.written, () => ["all"], "note")],
     handlers: { note: (ctx, key: string): void => ctx.state.counts.at(key).add(1) },

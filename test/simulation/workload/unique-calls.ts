@@ -38,6 +38,7 @@ export class UniqueCalls {
 
   /** Each member logs its changes, so its final state says when it has held what. */
   readonly #member = defineFunction({
+    whenSplit: "serve",
     state: { changes: crdt.register<readonly Change[]>([]), visits: crdt.counter() },
     handlers: {
       take: async (ctx, wish: Wish) => {

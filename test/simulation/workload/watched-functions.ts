@@ -28,6 +28,7 @@ export type WatchedFunctions = ReturnType<typeof watchedFunctions>;
 /** @param edition is part of the results, so that a deploy changes them */
 export function watchedFunctions(edition: number, deadlineMs: number) {
   const card = defineFunction({
+    whenSplit: "serve",
     state: { lane: crdt.register(""), count: crdt.counter() },
     index: { lane: ({ lane }) => lane.value, count: ({ count }) => count.value },
     handlers: {
@@ -47,8 +48,8 @@ export function watchedFunctions(edition: number, deadlineMs: number) {
   });
 
   const shelf = defineFunction({
+    whenSplit: "serve",
     state: { pinned: crdt.register<readonly string[]>(["a", "x"]) },
-    watchReads: true,
     deadlineMs,
     handlers: { pin: ({ state }, keys: readonly string[]) => state.pinned.set(keys) },
     queries: {

@@ -1,5 +1,5 @@
 /**
- * The honest programs that strict functions must accept. `test/package/type-mistakes.system.test.ts` has
+ * The honest programs that `defineFunction` must accept. `test/package/type-mistakes.system.test.ts` has
  * what they must refuse.
  */
 import {
@@ -22,7 +22,7 @@ import {
 } from "latticework";
 import { z } from "zod";
 
-const define = defineFunction.with({ strict: true }).with({ deadlineMs: 5_000 });
+const define = defineFunction.with({ deadlineMs: 5_000 });
 declare function make<T>(): T;
 
 declare const brand: unique symbol;
@@ -176,13 +176,11 @@ const generated = make<Record<string, () => number>>();
 define({ state: make<Shape>(), handlers: generated, queries: { size: () => 1 } });
 define({ handlers: { ...make<{ maybe?: () => number }>() }, queries: generated });
 
-// A strict definer can stand in for a lenient one, and the last `strict` decides.
-export const lenient: DefineFunction = define;
-const dated = { handlers: { now: () => new Date() } };
-define.with({ strict: false })(dated);
-defineFunction.with({ strict: make<boolean>() })(dated);
-defineFunction.with({ deadlineMs: 1 })(dated);
-// @ts-expect-error it is still strict
-define.with({ strict: undefined })(dated);
-// @ts-expect-error it is strict again
-define.with({ strict: false }).with({ strict: true })(dated);
+// Programs that name the retired options still compile, unless they turn them off.
+export const released: DefineFunction = defineFunction.with({ strict: true, watchReads: true });
+// @ts-expect-error every function is strict
+defineFunction.with({ strict: false });
+// @ts-expect-error watches always follow reads
+defineFunction({ state: {}, watchReads: false });
+// @ts-expect-error a Date is no value
+defineFunction({ handlers: { now: () => new Date() } });

@@ -1,4 +1,4 @@
-/** A strict function loses no change to a copy of its state, and refuses no change that is saved. */
+/** A function loses no change to a copy of its state, and refuses no change that is saved. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { compileFunction } from "node:vm";
@@ -11,7 +11,6 @@ import {
 } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
-const strict = defineFunction.with({ strict: true });
 const fields = { name: "", money: { usd: 100, eur: 0 }, tags: [] as string[] };
 const state = {
   cell: crdt.register<Value>({ n: 0 }),
@@ -37,20 +36,15 @@ const filling = `
 function run(ctx: { state: unknown }, source: string): Value {
   return (compileFunction(source, ["ctx", "s"]) as (...given: unknown[]) => Value)(ctx, ctx.state);
 }
-const parts = { state, handlers: { run }, queries: { ask: run } };
-const functions = { strict: strict(parts), lenient: defineFunction(parts) };
+const functions = { thing: defineFunction({ state, handlers: { run }, queries: { ask: run } }) };
 
 /** Returns a way to run source text as a handler on a new, filled key. That gives its error, or "". */
 async function started(t: TestContext) {
   const cluster = await createTestCluster({ functions, nodes: 1, partitions: 4 });
   t.after(() => cluster[Symbol.asyncDispose]());
   let keyCount = 0;
-  return async (
-    source: string,
-    name: "strict" | "lenient" = "strict",
-    operation: "run" | "ask" = "run",
-  ) => {
-    const handle = cluster.client.get(name, String(keyCount++));
+  return async (source: string, operation: "run" | "ask" = "run") => {
+    const handle = cluster.client.get("thing", String(keyCount++));
     await handle.run(filling);
     return handle[operation](source).then(
       () => "",
@@ -143,7 +137,7 @@ test("a change that is written back, overwritten or deleted is not refused", asy
     "const v = structuredClone(s.row.value); v.money.usd = 0; return s.todos.toArray().toReversed()",
   ])
     assert.equal(await refusalOf(source), "", source);
-  assert.equal(await refusalOf("return s.todos.toArray().reverse()", "strict", "ask"), "");
+  assert.equal(await refusalOf("return s.todos.toArray().reverse()", "ask"), "");
 });
 
 test("a changed copy may become another entry of its table or map, and its own entry stays", async (t) => {
@@ -202,9 +196,8 @@ test("a field that is spread in place of its value is refused, also in a query",
       /^invalid_argument.*a field of the state.*\.value/,
       source,
     );
-    assert.equal(await refusalOf(source, "lenient"), "", source);
   }
-  assert.match(await refusalOf("return { ...s.row }", "strict", "ask"), /a field of the state/);
+  assert.match(await refusalOf("return { ...s.row }", "ask"), /a field of the state/);
   assert.equal(
     await refusalOf("const { row } = { ...s }; return JSON.stringify([s, row]) + row"),
     "",
@@ -213,7 +206,7 @@ test("a field that is spread in place of its value is refused, also in a query",
 
 test("a lost debit fails its transaction, and a lost change fails a migration", async () => {
   const state = { row: crdt.record(fields) };
-  const account = strict({
+  const account = defineFunction({
     state,
     handlers: {
       set: (ctx, usd: number) => ctx.state.row.update({ money: { usd, eur: 0 } }),
@@ -234,7 +227,7 @@ test("a lost debit fails its transaction, and a lost change fails a migration", 
   assert.deepEqual(await cluster.client.queryMany("account", ["ann", "bob"], "usd"), [100, 100]);
 
   await ann.set(1);
-  const next = strict({
+  const next = defineFunction({
     state,
     version: 2,
     migrate: (state) => void state.row.value.tags.push("migrated"),
