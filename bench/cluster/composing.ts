@@ -14,6 +14,7 @@ const noticesMs = 21_000;
 /** When a timer of this process has last called another key. */
 let calledAt = -Infinity;
 
+// The option keeps the functions the same when `--against` runs them on an older release.
 const define = defineFunction.with({ strict: true });
 const ledger = define({
   state: { count: crdt.counter() },

@@ -12,7 +12,7 @@ const nodeCount = 3;
 const lookMs = 20;
 
 const account = defineFunction({
-  whenSplit: "refuse",
+  whenSplit: "refuse", // for `--against`, since older releases have another default
   state: { gain: crdt.counter() },
   handlers: {
     transact(ctx, to: string): void {

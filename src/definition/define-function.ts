@@ -313,7 +313,7 @@ export interface DefineFunction {
     P extends string = never,
   >(
     parts: AnyParts<S, E, H, Q, I, T, HandlerName, QueryName, IndexName, TaskName, P>,
-  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
+  ): Definition<NoInfer<NonNullable<S>>, NoInfer<H>, NoInfer<Q>> &
     PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
 }
 

@@ -16,7 +16,6 @@ import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { runCli } from "./cli-process.ts";
 
 const account = defineFunction({
-  whenSplit: "refuse",
   deadlineMs: 300_000,
   state: { balance: crdt.counter(), note: crdt.text() },
   documents: { read: true, write: true },
@@ -45,7 +44,6 @@ const account = defineFunction({
   },
 });
 const inbox = defineFunction({
-  whenSplit: "refuse",
   deadlineMs: 300_000,
   state: { heard: crdt.counter() },
   follows: [on(account.events.rung, "hear")],

@@ -32,6 +32,7 @@ const settings = { partitionCount, replicas: 3, placementVersion: 1 };
 
 /** Only their types and names matter: a fake node answers what the test says. */
 export const cart = defineFunction({
+  whenSplit: "serve",
   state: { lines: crdt.map(crdt.counter()), visits: crdt.counter() },
   handlers: {
     add(ctx, line: { sku: string; quantity: number }) {

@@ -162,7 +162,6 @@ for (const direct of [true, false]) {
 
 test("a client that asked a node on the small side of a split finds the majority", async () => {
   const strict = defineFunction({
-    whenSplit: "refuse",
     state: { sum: crdt.counter() },
     handlers: { add: ({ state }) => state.sum.add(1) },
   });
@@ -181,7 +180,6 @@ for (const { nodes, replicas } of [
 ]) {
   test(`a client leaves the small side of a split of ${nodes} nodes with ${replicas} replicas`, async () => {
     const strict = defineFunction({
-      whenSplit: "refuse",
       state: { sum: crdt.counter() },
       handlers: { add: ({ state }) => state.sum.add(1) },
     });

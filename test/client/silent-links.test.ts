@@ -12,7 +12,6 @@ import { FakeCluster } from "./fake-node.ts";
 import { assertQuiet, refusal } from "./outcomes.ts";
 
 const room = defineFunction({
-  whenSplit: "refuse",
   deadlineMs: 60_000,
   state: { sum: crdt.counter(), body: crdt.text() },
   events: { added: event<number>() },

@@ -17,7 +17,7 @@ import type { NodeEvent } from "../../src/runtime/diagnostics/node-event.ts";
 import { nextTemplate } from "../../src/cli/init/next-template.ts";
 import { reactTemplate } from "../../src/cli/init/react-template.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
-import { readBlocks, readSnippets } from "../support/read-snippets.ts";
+import { readSnippets } from "../support/read-snippets.ts";
 import { isBroken, linksIn } from "./links.ts";
 import { statedLimits } from "./stated-limits.ts";
 

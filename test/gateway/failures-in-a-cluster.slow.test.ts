@@ -11,6 +11,7 @@ import type { RefusedSendView } from "../../src/views/views.ts";
 import { VirtualCluster } from "../node/support/virtual-cluster.ts";
 
 const shop = defineFunction({
+  whenSplit: "serve",
   state: { orders: crdt.counter() },
   handlers: {
     sell: (ctx, _: number) => ctx.fail("failed_precondition", "closed"),

@@ -13,7 +13,6 @@ const fail = (what: string): never => {
 };
 
 const patient = defineFunction({
-  whenSplit: "refuse",
   state: { name: crdt.register("") },
   index: { name: ({ name }) => (name.value === "" ? "" : fail("index")) },
   events: { booked: event<string>() },

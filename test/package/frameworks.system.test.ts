@@ -24,7 +24,6 @@ import { crdt, defineFunction, pipe, transaction } from "latticework";
 import client from "./client.cjs";
 import server from "./node.cjs";
 const note = defineFunction({
-  whenSplit: "refuse",
   state: { text: crdt.text() },
   handlers: {
     write(ctx, text) { ctx.state.text.insert(0, text); return ctx.state.text.toString().length; },

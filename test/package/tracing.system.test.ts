@@ -19,7 +19,7 @@ import { crdt, defineFunction } from "latticework";
 import { connect } from "latticework/client";
 import { startNode } from "latticework/node";
 
-const account = defineFunction.with({ strict: true })({
+const account = defineFunction({
   state: { balance: crdt.counter() },
   handlers: {
     add: (ctx) => ctx.state.balance.add(10),

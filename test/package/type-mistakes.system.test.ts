@@ -11,7 +11,7 @@ import { Project } from "./project.ts";
 const all = programs();
 /** The compiler reports a missing return type twice: at the function, and at its query. */
 const cycle = `import { defineFunction } from "latticework";
-const it = defineFunction.with({ strict: true })({
+const it = defineFunction({
   queries: { key: (ctx) => ctx.key, other: (ctx) => ctx.get(it, "other").key() },
 });
 defineFunction({ queries: { use: (ctx) => ctx.get(it, "a").other() } });`;

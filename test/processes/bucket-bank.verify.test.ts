@@ -13,7 +13,6 @@ import { httpOf, Project, type ProjectNode } from "./project.ts";
 const functions = `
   import { crdt, defineFunction } from "latticework";
   export const account = defineFunction({
-    whenSplit: "refuse",
     state: { balance: crdt.counter() },
     handlers: {
       deposit: (ctx, amount) => void ctx.state.balance.add(amount),

@@ -6,7 +6,7 @@ import { describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import { flags, secret, startFile } from "../node/data-folders/deployed/source.ts";
+import { flags, secret, sourceOf, startFile } from "../node/data-folders/deployed/source.ts";
 import { Project } from "./project.ts";
 
 const sample = path.join(import.meta.dirname, "../node/data-folders/deployed/0.8.0");
@@ -41,4 +41,13 @@ describe("deployed code of 0.8.0", { concurrency: 2 }, () => {
       assert.deepEqual(await call("read"), [{ tea: 2 }, "visa"]);
     });
   }
+});
+
+test("a new deploy of the same code is refused, and told which option to remove", async (t) => {
+  const project = new Project(t, { "functions.mjs": startFile, "old.mjs": sourceOf("three") });
+  project.env = { LATTICEWORK_SECRET: secret };
+  const node = await project.start(...flags);
+  const { how, stderr } = await project.run(["deploy", "old.mjs", "--node", node.address]);
+  assert.notEqual(how, 0);
+  assert.match(stderr, /strict cannot be turned off/);
 });

@@ -1,7 +1,7 @@
 /** A function with one handler for each everyday operation. */
 import { crdt, defineFunction, transaction } from "../../src/entry/main.ts";
 
-export const item = defineFunction.with({ strict: true })({
+export const item = defineFunction({
   state: { count: crdt.counter() },
   tasks: {
     async work(task) {

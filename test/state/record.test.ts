@@ -28,13 +28,12 @@ async function started(t: TestContext) {
     },
     redefine: (profile: ReturnType<typeof crdt.record<object>> | ReturnType<typeof crdt.counter>) =>
       cluster.settled(node.reload({ user: defineFunction({ state: { profile }, handlers }) })),
-    unsavedCount: () =>
-      cluster.lines("warn").filter(({ message }) => message.includes("written back")).length,
   };
 }
 
 test("both sides of a split change different fields, and the merge keeps both", async () => {
   const user = defineFunction({
+    whenSplit: "serve",
     state,
     index: {
       email: ({ profile }) => profile.get("email"),
@@ -86,23 +85,22 @@ test("update writes null, skips undefined, and changes nothing if it refuses", a
   assert.deepEqual(read, [{ email: "a", bio: null, tags: [] }, null]);
 });
 
-test("each read is a copy of its own, and a change that is not written back is logged", async (t) => {
-  const { run, unsavedCount } = await started(t);
+test("each read is a copy of its own, and a change that is not written back is refused", async (t) => {
+  const { run } = await started(t);
   const tags = await run(({ profile }) => {
     const [before, after] = [profile.value, profile.value];
     after.tags.push("a");
     const between = profile.get("tags");
     profile.update(after);
-    after.tags.push("b");
-    delete (profile.value as { email?: string }).email;
     return [before.tags, between, profile.get("tags")];
   });
-  assert.deepEqual([tags, unsavedCount()], [[[], [], ["a"]], 0]);
-  await run(({ profile }) => {
+  assert.deepEqual(tags, [[], [], ["a"]]);
+  const lost = run(({ profile }) => {
     profile.value.tags.push("lost");
     profile.update({ email: "a" });
   });
-  assert.deepEqual([await run(({ profile }) => profile.get("tags")), unsavedCount()], [["a"], 1]);
+  await assert.rejects(lost, { code: "invalid_argument", message: /not written back/ });
+  assert.deepEqual(await run(({ profile }) => profile.get("tags")), ["a"]);
 });
 
 test("a deleted entry of a map starts again from the initial values", async (t) => {

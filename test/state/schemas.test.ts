@@ -16,7 +16,7 @@ type Work = (state: any) => unknown;
 async function keyWith(t: TestContext, state: object, nodes = 1) {
   let work: Work;
   const functionsOf = (shape: object, more = {}): any => ({
-    monitor: defineFunction.with({ strict: true })({
+    monitor: defineFunction({
       state: shape as never,
       handlers: { run: (ctx: any): any => work(ctx.state) },
       queries: { ask: (ctx: any): any => work(ctx.state) },

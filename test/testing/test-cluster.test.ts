@@ -15,6 +15,7 @@ const shop = defineFunction({
 });
 
 const cart = defineFunction({
+  whenSplit: "serve",
   acks: 2,
   state: { lines: crdt.map(crdt.counter()), visits: crdt.counter() },
   handlers: {

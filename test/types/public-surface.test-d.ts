@@ -51,7 +51,6 @@ declare const lineSchema: StandardSchema<{ sku: string; quantity: string }, Line
 
 export const everything = defineFunction({
   strictAcks: true,
-  whenSplit: "refuse",
   deadlineMs: 1_000,
   version: 2,
   description: "All kinds and all members of a context.",

@@ -7,9 +7,8 @@ import { crdt } from "../../src/definition/kinds.ts";
 
 const Day = z.object({ up: z.int(), pingMin: z.number().default(0) });
 const Settings = z.object({ kind: z.enum(["http", "push"]).default("http") });
-const define = defineFunction.with({ strict: true });
 
-export const monitor = define({
+export const monitor = defineFunction({
   state: {
     days: crdt.table(Day),
     numbered: crdt.table<z.output<typeof Day>, number>(Day),
@@ -57,13 +56,13 @@ crdt.register(z.enum(["on", "off"]), "maybe");
 // @ts-expect-error the stated type must be the schema's output
 crdt.table<{ up: string }>(Day);
 
-define({
+defineFunction({
   // @ts-expect-error a Date cannot be stored
   state: { days: crdt.table(z.object({ at: z.date() })) },
   handlers: {},
 });
 
-define({
+defineFunction({
   // @ts-expect-error an optional field has no default
   state: { settings: crdt.record(z.object({ name: z.string().optional() })) },
   handlers: {},

@@ -14,6 +14,7 @@ const reminderMs = 1_000;
 const keptMs = 2_000;
 const auditPatienceMs = 30_000;
 
+// The option keeps the functions the same when `--against` runs them on an older release.
 const define = defineFunction.with({ strict: true });
 const product = define({
   state: { sold: crdt.counter() },

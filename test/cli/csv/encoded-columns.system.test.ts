@@ -34,7 +34,7 @@ const files = {
 
 for (const dump of ["postgres-files.csv", "postgres-files.ndjson", "postgres-files.copy.ndjson"])
   test(`bytes and JSON in text columns are imported from ${dump}`, async () => {
-    const file = defineFunction.with({ strict: true })({
+    const file = defineFunction({
       state: { row: crdt.record<object>(initial) },
       queries: { read: (ctx) => ctx.state.row.value },
     });

@@ -83,7 +83,7 @@ const links = {
 };
 
 test("the command names each doubtful column of a dump once, and loads it with the flags", async () => {
-  const link = defineFunction.with({ strict: true })({
+  const link = defineFunction({
     state: { row: crdt.record<object>(initial) },
     queries: { read: (ctx) => ctx.state.row.value },
   });

@@ -2,7 +2,6 @@
 import { crdt, defineFunction, internal, transaction, type Value } from "latticework";
 
 const counter = defineFunction({
-  whenSplit: "refuse",
   deadlineMs: 120_000,
   state: { count: crdt.counter() },
   index: { count: (state) => state.count.value },

@@ -188,7 +188,6 @@ const throwing = {
 
 export const keeper: Loose = defineFunction({
   watchState: true,
-  whenSplit: "refuse",
   state: {
     noted: crdt.register(printOf(undefined)),
     register: crdt.register<Loose>(null),

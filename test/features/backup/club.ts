@@ -32,7 +32,7 @@ const room = defineFunction({
   queries: { count: (ctx) => ctx.state.count.value },
 });
 
-const member = defineFunction.with({ strict: true })({
+const member = defineFunction({
   state: { count: crdt.counter(), notes: crdt.table<string, number>() },
   follows: [on(room.events.said, "hear")],
   tasks: {
@@ -60,7 +60,7 @@ const member = defineFunction.with({ strict: true })({
   queries: { count: (ctx) => ctx.state.count.value },
 });
 
-const hold = defineFunction.with({ strict: true })({
+const hold = defineFunction({
   ttlMs,
   state: { seats: crdt.counter(), notes: crdt.table<string, number>() },
   handlers: {
@@ -78,7 +78,7 @@ const hold = defineFunction.with({ strict: true })({
   },
 });
 
-const desk = defineFunction.with({ strict: true })({
+const desk = defineFunction({
   state: { count: crdt.counter() },
   handlers: {
     addAll: transaction(async (ctx, keys: string[]) => {

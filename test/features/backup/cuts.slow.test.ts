@@ -26,6 +26,7 @@ const dayMs = 24 * 3_600_000;
 const collectIds: string[] = [];
 
 const account = defineFunction({
+  whenSplit: "serve",
   state: { balance: crdt.counter(), note: crdt.register("") },
   events: { paid: event<number>() },
   handlers: {

@@ -22,7 +22,6 @@ import {
 import { SimulatedBucket } from "../../../src/testing/simulated-store.ts";
 
 export const account = defineFunction({
-  whenSplit: "refuse",
   state: { balance: crdt.counter(), note: crdt.register("") },
   handlers: {
     deposit: (ctx, amount: number) => ctx.state.balance.add(amount),

@@ -8,6 +8,7 @@ import { anybody } from "../../../src/runtime/clients/access.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const seat = defineFunction({
+  whenSplit: "serve",
   state: { holder: crdt.register("") },
   handlers: { take: (ctx, name: string) => ctx.state.holder.set(name) },
 });

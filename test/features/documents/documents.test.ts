@@ -16,6 +16,7 @@ let action: (state: State) => unknown;
 let onEdit: (change: Edit<typeof state>) => unknown;
 
 const note = defineFunction({
+  whenSplit: "serve",
   state,
   documents: {
     read: (_, { state }) => state.mode.value !== "hidden",

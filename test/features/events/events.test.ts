@@ -20,6 +20,7 @@ interface Said {
 }
 
 const room = defineFunction({
+  whenSplit: "serve",
   state: { count: crdt.counter() },
   events: { said: event<Said>(), rated: z.coerce.number().max(5), closed: event() },
   eventsKept: 5,
@@ -44,6 +45,7 @@ const room = defineFunction({
 });
 
 const user = defineFunction({
+  whenSplit: "serve",
   state: { heard: crdt.map<string>() },
   follows: [
     on(room.events.said, ({ to }) => to, "hear"),

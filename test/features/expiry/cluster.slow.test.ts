@@ -11,6 +11,7 @@ const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;
 
 const cart = defineFunction({
+  whenSplit: "serve",
   ttlMs: minuteMs,
   state: { items: crdt.map<number>(), count: crdt.counter() },
   handlers: {
@@ -55,6 +56,7 @@ const shop = defineFunction({
 
 /** What is reserved goes back to the shop when the time is over. */
 const reservation = defineFunction({
+  whenSplit: "serve",
   state: { pieces: crdt.counter(), extended: crdt.counter() },
   handlers: {
     reserve(ctx, { pieces, forMs }: { pieces: number; forMs: number }) {

@@ -15,9 +15,8 @@ const kinds = ["plain", "atomic", "joint"] as const;
 type Kind = (typeof kinds)[number];
 type Name = readonly [Kind | "hall", key: string];
 
-const define = defineFunction.with({ strict: true });
 const state = { other: crdt.register<Name | null>(null), told: crdt.counter() };
-const common = defineFunction.with({ strict: true, ttlMs });
+const common = defineFunction.with({ ttlMs });
 
 async function tell(ctx: StatelessContext, name: Name | null): Promise<void> {
   await ctx.sleep(20);
@@ -25,7 +24,7 @@ async function tell(ctx: StatelessContext, name: Name | null): Promise<void> {
   await ctx.sleep(20);
 }
 
-const hall = define({
+const hall = defineFunction({
   state,
   handlers: {
     tell: (ctx) => ctx.state.told.add(1),

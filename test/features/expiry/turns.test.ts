@@ -44,6 +44,7 @@ const note = defineFunction({
 });
 
 const lease = defineFunction({
+  whenSplit: "serve",
   state: { holder: crdt.register(""), ended: crdt.set<string>() },
   handlers: {
     take(ctx, holder: string) {

@@ -16,6 +16,7 @@ import { callRaw, dialClient } from "../../node/support/raw-peer.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const shop = defineFunction({
+  whenSplit: "serve",
   state: { isOpen: crdt.flag(), sold: crdt.counter() },
   handlers: {
     sell(ctx, amount: number) {
@@ -29,6 +30,7 @@ const shop = defineFunction({
   queries: { sold: ({ state }) => state.sold.value },
 });
 const cart = defineFunction({
+  whenSplit: "serve",
   handlers: {
     order(ctx, { from, amount }: { from: string; amount: number }) {
       ctx.send(shop, from).sell(amount);

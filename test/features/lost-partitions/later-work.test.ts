@@ -17,6 +17,7 @@ interface Plan {
 
 /** Each handler adds to a tally later. */
 const planner = defineFunction({
+  whenSplit: "serve",
   state: { to: crdt.register("") },
   tasks: {
     async wait(task, { inMs, to }: Plan): Promise<void> {

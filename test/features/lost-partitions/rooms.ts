@@ -13,6 +13,7 @@ export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
   /** The ledgers whose handlers throw. */
   const broken = new Set<string>();
   const room = defineFunction({
+    whenSplit: "serve",
     state: { lines: crdt.counter() },
     events: {
       said: event<string>(),
@@ -52,6 +53,7 @@ export async function setUpRooms(hasBucket: boolean, eventWindow = 2) {
     queries: { count: (ctx) => ctx.state.count.value },
   });
   const fan = defineFunction({
+    whenSplit: "serve",
     deadlineMs: 300_000,
     state: { count: crdt.counter() },
     follows: [on(room.events.said, "hear")],

@@ -49,6 +49,7 @@ export async function setUp({ hasBucket = true, functions, ...options }: SiteOpt
     queries: { count: (ctx) => ctx.state.count.value },
   });
   const user = defineFunction({
+    whenSplit: "serve",
     state: { coins: crdt.counter() },
     handlers: {
       mail: (ctx, to: string): void => ctx.send(inbox, to).take(),

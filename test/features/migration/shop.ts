@@ -12,6 +12,7 @@ export interface Item {
 
 export function itemAt(version: number) {
   return defineFunction({
+    whenSplit: "serve",
     version,
     state: {
       price: crdt.register(0),

@@ -21,6 +21,7 @@ const note = defineFunction({
 const first = {
   note,
   account: defineFunction({
+    whenSplit: "serve",
     state: { cents: crdt.counter() },
     handlers: {
       pay(ctx, cents: number) {
@@ -36,6 +37,7 @@ const reminderMs = 200_000;
 
 /** Counts the payments by year besides, and can do more. */
 const account = defineFunction({
+  whenSplit: "serve",
   version: 2,
   state: { cents: crdt.counter(), sum: crdt.counter(), seen: crdt.flag() },
   migrate({ cents, sum }) {

@@ -12,6 +12,7 @@ import type { RowsView } from "../../../src/views/views.ts";
 
 const bookOf = (watchState: boolean) =>
   defineFunction({
+    whenSplit: "serve",
     watchState,
     ttlMs: 3_600_000,
     state: { lines: crdt.table(), title: crdt.register("") },

@@ -16,7 +16,6 @@ const archive = defineFunction({
   queries: { all: ({ state }) => state.lasts.toArray() },
 });
 const box = defineFunction({
-  whenSplit: "refuse",
   ttlMs,
   eventsKept: 1,
   state: { mail: crdt.table<string, number>() },

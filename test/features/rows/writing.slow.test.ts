@@ -27,13 +27,11 @@ const log = defineFunction({
   },
 });
 const strict = defineFunction({
-  whenSplit: "refuse",
   state,
   handlers: {},
   queries: { size: (ctx) => ctx.state.rows.size },
 });
 const writer = defineFunction({
-  whenSplit: "refuse",
   state: {},
   handlers: {
     send: (ctx, key: number) => ctx.send(log, "k").put(key),

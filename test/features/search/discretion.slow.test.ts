@@ -26,7 +26,6 @@ const order = defineFunction({
   queries: { read: (ctx): Promise<null> | null => (isBusy ? ctx.get(gate, "g").pass() : null) },
 });
 const gate = defineFunction({
-  whenSplit: "refuse",
   state: {},
   handlers: {},
   queries: { pass: () => null },
@@ -60,7 +59,7 @@ const refund = defineFunction({
   handlers: { set: (ctx, cents: number) => ctx.state.cents.set(cents) },
 });
 type Ranking = Paging & { readonly ofRefunds?: boolean; readonly descending?: boolean };
-const auction = defineFunction.with({ strict: true })({
+const auction = defineFunction({
   queries: {
     page: async (ctx, { cursor, ofRefunds, descending }: Ranking) =>
       ctx
@@ -165,14 +164,16 @@ test("a function takes only encrypted cursors of the same function and order", a
     await assert.rejects(page({ cursor }), { code: "invalid_argument", message: /earlier page/ });
 });
 
-test("a node takes plain and encrypted cursors, and a function also those that 0.8.0 has encrypted", async () => {
+test("a node takes plain and encrypted cursors, and a function also those that 0.8.0 has encrypted", async (t) => {
   const { fill, page, run, node } = await started(["a"]);
   await fill();
   const own = searcherOf<typeof functions>(node().searches);
   const found = own.find("order", {}, { order: "cents", limit: 1 });
   const ofRelease = Buffer.from('["cents",false,"ann",4711]').toString("base64url");
   assert.equal((await run(found.page().then())).cursor, ofRelease);
-  const nameless = await run(new KeyRing(node().parts.runtime).seal(ofRelease));
+  const { mock } = t.mock.method(KeyRing.prototype, "seal");
+  await page();
+  const nameless = await run((mock.calls[0]!.this as KeyRing).seal(ofRelease));
   const second = await page({ cursor: nameless });
   assert.deepEqual(keysOf(second), [keys[1]]);
   assert.deepEqual(keysOf(await run(found.page({ cursor: second.cursor }).then())), [keys[2]]);

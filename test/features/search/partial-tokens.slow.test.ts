@@ -12,8 +12,7 @@ import { partitionOf } from "../../../src/ring/partition.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 import { readToken } from "../../../src/wire/session-token.ts";
 
-const define = defineFunction.with({ strict: true });
-const todo = define({
+const todo = defineFunction({
   state: { owner: crdt.register("") },
   index: { owner: (state) => state.owner.value },
   handlers: {
@@ -29,7 +28,7 @@ const todo = define({
     locked: transaction((ctx) => ctx.state.owner.value),
   },
 });
-const list = define({
+const list = defineFunction({
   queries: {
     owner: (ctx, key: string) => ctx.get(todo, key).owner(),
     owners: (ctx, some: string[]) => ctx.queryMany(todo, some, "owner"),

@@ -19,7 +19,6 @@ const expiryMs = 1_000;
 /** @param sign multiplies the indexed score, so that a deploy reverses an order */
 function release(sign: number) {
   const post = defineFunction({
-    whenSplit: "refuse",
     state: { post: crdt.register<Post | null>(null) },
     index: {
       author: (state) => state.post.value!.author,

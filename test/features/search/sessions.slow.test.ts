@@ -4,8 +4,7 @@ import { test } from "node:test";
 import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 
-const define = defineFunction.with({ strict: true });
-const todo = define({
+const todo = defineFunction({
   state: { owner: crdt.register("") },
   index: { owner: (state) => state.owner.value },
   handlers: {
@@ -48,8 +47,8 @@ const searches: Record<string, (by: Searcher, target: unknown) => Promise<number
 };
 const search = (way: string, by: unknown, target: unknown) =>
   searches[way]!(by as Searcher, target);
-const user = define({ queries: { count: (ctx, way: string) => search(way, ctx, todo) } });
-const page = define({
+const user = defineFunction({ queries: { count: (ctx, way: string) => search(way, ctx, todo) } });
+const page = defineFunction({
   queries: { count: (ctx, way: string) => ctx.get(user, ctx.key).count(way) },
 });
 const functions = { todo, user, page };

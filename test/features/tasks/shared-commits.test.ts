@@ -15,7 +15,6 @@ type Work = (task: Task) => unknown;
 function functionsWith(work: Work, onAdd: (input: unknown) => void = () => undefined) {
   const job = defineFunction({
     state: { added: crdt.counter(), started: crdt.counter() },
-    whenSplit: "refuse",
     tasks: { work },
     handlers: {
       start(ctx, onEnd?: string) {

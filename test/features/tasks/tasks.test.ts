@@ -25,6 +25,7 @@ type Work = (task: Task<typeof events>) => unknown;
 
 function functionsWith(tasks: { readonly work: Work }) {
   const job = defineFunction({
+    whenSplit: "serve",
     state: {
       ends: crdt.register<readonly Value[]>([]),
       count: crdt.counter(),

@@ -12,7 +12,7 @@ const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;
 
 const gate = { opened: Promise.resolve() };
-const team = defineFunction.with({ strict: true })({
+const team = defineFunction({
   state: { sent: crdt.list<string>() },
   handlers: {
     plan: (ctx, when: Record<string, string | number | null>) =>

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
-const door = defineFunction.with({ strict: true })({
+const door = defineFunction({
   deadlineMs: 1_000,
   state: { positions: crdt.register("") },
   handlers: {

@@ -30,6 +30,7 @@ interface Wish {
 }
 
 const alarm = defineFunction({
+  whenSplit: "serve",
   deadlineMs: 5_000,
   state: { rung: crdt.set<string>() },
   handlers: {

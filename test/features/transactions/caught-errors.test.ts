@@ -5,7 +5,6 @@ import { crdt, defineFunction, event } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
 const wallet = defineFunction({
-  whenSplit: "refuse",
   state: { balance: crdt.counter(), note: crdt.register(""), dropped: crdt.counter() },
   events: { paid: event<string>() },
   handlers: {

@@ -6,7 +6,7 @@ import { openStage } from "../../runtime/turns/stage.ts";
 
 type Keys = Readonly<Record<"shared" | "relay" | "slow", string>>;
 
-const room = defineFunction.with({ strict: true })({
+const room = defineFunction({
   state: { visits: crdt.counter() },
   handlers: {
     visit: (ctx) => ctx.state.visits.add(1),

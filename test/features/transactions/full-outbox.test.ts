@@ -11,7 +11,6 @@ const inbox = defineFunction({
   queries: { count: (ctx) => ctx.state.count.value },
 });
 const sender = defineFunction({
-  whenSplit: "refuse",
   state: { unused: crdt.counter() },
   handlers: {
     stall: (ctx) => ctx.send(inbox, "i").stall(),

@@ -11,7 +11,6 @@ import { stall } from "./stall.ts";
 import { openWallets, outcomeOf, payment, wallet } from "./wallets.ts";
 
 const thing = defineFunction({
-  whenSplit: "refuse",
   state: {
     counts: crdt.map(crdt.counter()),
     rows: crdt.table<string, number>(),
@@ -186,7 +185,6 @@ test("a transaction takes effect once, whenever one of its nodes crashes", async
 
 test("a node that is alone keeps all of a large transaction through a power cut, or none", async () => {
   const blob = defineFunction({
-    whenSplit: "refuse",
     state: { text: crdt.register("") },
     handlers: {
       put: transaction(async (ctx, letter: string): Promise<void> => {

@@ -57,6 +57,7 @@ const account = defineFunction({
 });
 const loose = defineFunction({ state: { count: crdt.counter() }, handlers: {} });
 const audit = defineFunction({
+  whenSplit: "serve",
   state: { sum: crdt.counter() },
   follows: [on(account.events.paid, (_, key) => key, "add")],
   handlers: { add: (ctx, amount: number) => ctx.state.sum.add(amount) },

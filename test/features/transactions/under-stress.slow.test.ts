@@ -139,9 +139,8 @@ for (const nodeCount of [1, 3]) {
 
 test("a retry waits for the strictest acks of the keys in its commit", async () => {
   const state = { count: crdt.counter() };
-  const strict = defineFunction({ whenSplit: "refuse", acks: "all", state, handlers: {} });
+  const strict = defineFunction({ acks: "all", state, handlers: {} });
   const lax = defineFunction({
-    whenSplit: "refuse",
     state,
     handlers: {
       alone: (ctx) => ctx.state.count.add(1),

@@ -27,7 +27,6 @@ export interface Plan {
 const state = { balance: crdt.counter() };
 
 export const wallet = defineFunction({
-  whenSplit: "refuse",
   state,
   handlers: {
     add: (ctx, by: number) => ctx.state.balance.add(by),

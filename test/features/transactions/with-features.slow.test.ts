@@ -14,7 +14,6 @@ const merging = defineFunction({
   handlers: { add: (ctx) => ctx.state.n.add(1) },
 });
 const user = defineFunction({
-  whenSplit: "refuse",
   state: { text: crdt.register("") },
   queries: {
     text: (ctx) => ctx.state.text.value,

@@ -166,7 +166,6 @@ test("a renewal without a majority does not revive a key whose value was taken",
 
 test("a key that onExpire renews keeps its value, and a transaction's delete frees it", async () => {
   const seat = defineFunction({
-    whenSplit: "refuse",
     ttlMs: 1_000,
     state: { uses: crdt.counter() },
     async onExpire(ctx) {

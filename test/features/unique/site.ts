@@ -10,6 +10,7 @@ import { createTestCluster } from "../../../src/entry/testing.ts";
 type Values = UniqueValue | readonly UniqueValue[] | null;
 
 export const user = defineFunction({
+  whenSplit: "serve",
   state: { email: crdt.register<Values>(null), visits: crdt.counter() },
   handlers: {
     async take(ctx, email: Values) {

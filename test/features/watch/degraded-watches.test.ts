@@ -5,6 +5,7 @@ import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
 const jar = defineFunction({
+  whenSplit: "serve",
   state: { coins: crdt.counter() },
   handlers: {
     drop(ctx) {
@@ -15,6 +16,7 @@ const jar = defineFunction({
 });
 
 const note = defineFunction({
+  whenSplit: "serve",
   state: { body: crdt.text() },
   documents: { read: true, write: true },
   handlers: {

@@ -17,6 +17,7 @@ const runs = { count: 0, open: 0, mostOpen: 0 };
 
 const ledgerWith = (suffix: string) =>
   defineFunction({
+    whenSplit: "serve",
     state: { text: crdt.register(""), lines: crdt.table<string, string>() },
     handlers: {
       set: (ctx, text: string) => ctx.state.text.set(text),

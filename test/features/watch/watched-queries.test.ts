@@ -132,13 +132,13 @@ test("a query that refuses ends its watches with its error", async () => {
   assert.deepEqual(await next(tally), { tea: 1 }, "others go on");
 });
 
-test("a query that asks others runs again when its own state changes", async () => {
+test("a query that asks others runs again when their state or its own changes", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 3, seed: 5 });
   const [main, name] = [cluster.client.get("poll", "main"), cluster.client.get("names", "main")];
   const signed = begin(main.watch("signed"));
   assert.equal(await next(signed), "0 for tea, says nobody");
   await name.rename("ann");
-  await cluster.settled();
+  assert.equal(await next(signed), "0 for tea, says ann");
   await main.vote("tea");
   assert.equal(await next(signed), "1 for tea, says ann");
 });
@@ -192,7 +192,6 @@ test("a state that is kept from clients is seen through queries only", async () 
 
 test("without a majority the watch waits, and goes on afterwards", async () => {
   const seats = defineFunction({
-    whenSplit: "refuse",
     state: { taken: crdt.counter() },
     handlers: {
       take(ctx) {

@@ -3,6 +3,7 @@ import { crdt } from "../../../src/definition/kinds.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 
 export const ledger = defineFunction({
+  whenSplit: "serve",
   state: { total: crdt.counter(), entries: crdt.map(crdt.counter()), text: crdt.register("") },
   handlers: {
     add(ctx, amount: number) {

@@ -13,6 +13,7 @@ interface Parcel {
 }
 
 const place = defineFunction({
+  whenSplit: "serve",
   state: { passed: crdt.counter() },
   handlers: {
     pass(ctx, { path }: Parcel): Parcel {

@@ -7,6 +7,7 @@ import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 import { readToken } from "../../../src/wire/session-token.ts";
 
 const page = defineFunction({
+  whenSplit: "serve",
   state: { hits: crdt.counter() },
   handlers: {
     hit(ctx) {

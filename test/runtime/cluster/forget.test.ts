@@ -8,6 +8,7 @@ import type { NodeEvent } from "../../../src/runtime/diagnostics/node-event.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 
 const tally = defineFunction({
+  whenSplit: "serve",
   state: { sum: crdt.counter() },
   handlers: {
     add(ctx, amount: number) {

@@ -38,7 +38,7 @@ const faults: Record<string, { begin(stage: Stage): void; end(stage: Stage): unk
 /** Charges are due before, while and after the primary is replaced, but only once it is out of touch. */
 const duesMs = Array.from({ length: 12 }, (_, index) => 2_000 + 1_000 * index);
 
-const define = defineFunction.with({ whenSplit: "refuse", deadlineMs: 120_000 });
+const define = defineFunction.with({ deadlineMs: 120_000 });
 const account = define({
   state: { charges: crdt.counter() },
   handlers: { charge: (ctx) => ctx.state.charges.add(1) },

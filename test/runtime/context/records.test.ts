@@ -6,7 +6,7 @@ import { pathOf } from "../../../src/runtime/turns/ask-path.ts";
 import { openStage } from "../turns/stage.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 
-const define = defineFunction.with({ strict: true, deadlineMs: 2_000 });
+const define = defineFunction.with({ deadlineMs: 2_000 });
 const lock = define({
   state: { isFree: crdt.register(false), count: crdt.counter() },
   handlers: {

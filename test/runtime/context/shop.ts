@@ -3,16 +3,15 @@ import type { TestContext } from "node:test";
 import { crdt, defineFunction, transaction, type HandlerContext } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
-const define = defineFunction.with({ strict: true });
 const state = { results: crdt.list<string>() };
 export type Context = HandlerContext<typeof state>;
 
 /** The `ctx.callId` of every run of `account.add` and of the gateway, as an outside service would see them. */
 export const callIds: string[] = [];
 
-const rules = define({ handlers: { allows: (_, isClosed: boolean) => !isClosed } });
+const rules = defineFunction({ handlers: { allows: (_, isClosed: boolean) => !isClosed } });
 
-export const account = define({
+export const account = defineFunction({
   state: { entries: crdt.list<number>(), isClosed: crdt.register(false) },
   handlers: {
     add(ctx, amount: number) {
@@ -37,7 +36,7 @@ export const account = define({
 });
 
 /** Calls an outside service, and changes no state. */
-export const gateway = define({
+export const gateway = defineFunction({
   deadlineMs: 1_000,
   state,
   handlers: {
@@ -51,20 +50,20 @@ export const gateway = define({
 });
 
 /** Misses its deadline every time. */
-export const sloth = define({
+export const sloth = defineFunction({
   deadlineMs: 200,
   state,
   handlers: { nap: (ctx) => ctx.sleep(1_000) },
 });
 
-export const till = define({
+export const till = defineFunction({
   handlers: { take: transaction((ctx, key: string) => ctx.get(account, key).take()) },
 });
 
 type Work = (ctx: Context, input: number) => Promise<unknown>;
 let current: Work = () => Promise.resolve();
 
-const order = define({
+const order = defineFunction({
   deadlineMs: 5_000,
   state,
   tasks: { call: (task) => task.call("work", "work", 0), idle: () => undefined },

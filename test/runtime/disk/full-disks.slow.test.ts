@@ -9,7 +9,6 @@ import { isThorough } from "../../support/is-thorough.ts";
 
 const account = defineFunction({
   acks: "durable",
-  whenSplit: "refuse",
   state: { cents: crdt.counter() },
   handlers: {
     deposit(ctx, cents: number) {

@@ -6,13 +6,12 @@ import { timing } from "../../../src/replication/timing.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const kinds = ["ask", "event", "expiry", "send", "task", "timer", "transaction"];
-const define = defineFunction.with({ strict: true, whenSplit: "refuse" });
-const bell = define({
+const bell = defineFunction({
   state: {},
   events: { rung: event<string>() },
   handlers: { ring: (ctx) => ctx.emit("rung", ctx.key) },
 });
-const journal = define({
+const journal = defineFunction({
   follows: [on(bell.events.rung, (key) => key, "heard")],
   acks: "durable",
   state: { done: crdt.list<string>() },
@@ -22,13 +21,13 @@ const journal = define({
   },
   queries: { done: (ctx) => ctx.state.done.toArray().sort() },
 });
-const lease = define({
+const lease = defineFunction({
   ttlMs: 1_000,
   state: { count: crdt.counter() },
   handlers: { take: (ctx) => ctx.state.count.add(1) },
   onExpire: (ctx): void => ctx.send(journal, ctx.key).note("expiry"),
 });
-const work = define({
+const work = defineFunction({
   state: { count: crdt.counter() },
   tasks: {
     check: (task) => task.step("look", () => 1),

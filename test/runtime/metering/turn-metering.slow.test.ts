@@ -27,6 +27,7 @@ const later: StandardSchema<number, number> = {
 };
 
 const box = defineFunction({
+  whenSplit: "serve",
   deadlineMs: 5_000,
   state: { count: crdt.counter() },
   handlers: {

@@ -7,7 +7,6 @@ import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 
 const shop = defineFunction({
   state: { sold: crdt.counter() },
-  whenSplit: "refuse",
   handlers: {
     sell(ctx, amount: number) {
       ctx.state.sold.add(amount);

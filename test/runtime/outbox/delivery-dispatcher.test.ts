@@ -23,6 +23,7 @@ import { Entity } from "../../../src/state/entity.ts";
 type Change = (draft: Draft) => void;
 
 const shop = defineFunction({
+  whenSplit: "serve",
   state: { sold: crdt.counter() },
   handlers: { sell: () => undefined },
 });

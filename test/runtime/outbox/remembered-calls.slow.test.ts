@@ -117,7 +117,6 @@ const hits = defineFunction({
       ctx.state.count.add(1);
     },
   },
-  whenSplit: "refuse",
   queries: { count: (ctx) => ctx.state.count.value },
 });
 

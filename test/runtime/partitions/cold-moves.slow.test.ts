@@ -6,6 +6,7 @@ import { crdt } from "../../../src/definition/kinds.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const note = defineFunction({
+  whenSplit: "serve",
   state: { text: crdt.register("") },
   handlers: { write: (ctx, text: string) => ctx.state.text.set(text) },
   queries: { read: (ctx) => ctx.state.text.value },

@@ -7,6 +7,7 @@ import { createTestCluster, type TestCluster } from "../../../src/testing/test-c
 
 let runs: string[];
 const invoices = defineFunction({
+  whenSplit: "serve",
   state: { last: crdt.register(0), count: crdt.counter(), names: crdt.list<string>() },
   events: { issued: z.string() },
   handlers: {
@@ -24,11 +25,13 @@ const invoices = defineFunction({
   queries: { names: (ctx) => ctx.state.names.toArray(), count: (ctx) => ctx.state.count.value },
 });
 const mail = defineFunction({
+  whenSplit: "serve",
   state: { names: crdt.register<string[]>([]) },
   handlers: { note: ({ state: { names } }, name: string) => names.set([...names.value, name]) },
   queries: { names: (ctx) => ctx.state.names.value },
 });
 const audit = defineFunction({
+  whenSplit: "serve",
   state: { count: crdt.counter() },
   follows: [on(invoices.events.issued, () => "all", "hear")],
   handlers: { hear: (ctx) => ctx.state.count.add(1) },
@@ -184,6 +187,7 @@ test("a node that is cut off from a large cluster serves as soon as one of a sma
 
 test("what a degraded call asked for holds, although a dropped call had already done it", async () => {
   const cart = defineFunction({
+    whenSplit: "serve",
     state: {
       lines: crdt.map<number>(),
       top: crdt.max(),

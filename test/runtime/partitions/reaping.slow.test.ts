@@ -8,6 +8,7 @@ import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 
 const note = defineFunction({
+  whenSplit: "serve",
   state: { text: crdt.register("") },
   handlers: {
     write: (ctx, text: string) => {

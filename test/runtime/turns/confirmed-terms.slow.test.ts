@@ -6,8 +6,7 @@ import { openStage } from "./stage.ts";
 
 let firedCount = 0;
 let expiredCount = 0;
-const define = defineFunction.with({ strict: true });
-const counter = define({
+const counter = defineFunction({
   state: { count: crdt.counter() },
   handlers: {
     add: (ctx) => ctx.state.count.add(1),
@@ -16,7 +15,7 @@ const counter = define({
     fire: () => void (firedCount += 1),
   },
 });
-const offer = define({
+const offer = defineFunction({
   ttlMs: 1_000,
   state: { count: crdt.counter() },
   handlers: { add: (ctx) => ctx.state.count.add(1) },

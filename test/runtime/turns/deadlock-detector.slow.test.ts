@@ -16,7 +16,6 @@ interface Tour {
   readonly restMs?: number;
 }
 
-const define = defineFunction.with({ strict: true });
 const runs: string[] = [];
 
 async function goOn(
@@ -29,7 +28,7 @@ async function goOn(
   await (way === "desk" ? ctx.get(desk, key).visit({ hops }) : ctx.get(room, key)[way]({ hops }));
 }
 
-const room = define({
+const room = defineFunction({
   state: { visits: crdt.counter() },
   handlers: {
     async visit(ctx, tour: Tour): Promise<void> {

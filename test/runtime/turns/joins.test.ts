@@ -4,8 +4,7 @@ import { test } from "node:test";
 import { crdt, defineFunction, transaction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
-const define = defineFunction.with({ strict: true });
-const user = define({
+const user = defineFunction({
   state: { name: crdt.register("") },
   handlers: {
     rename: (ctx, name: string) => ctx.state.name.set(name),
@@ -17,7 +16,7 @@ const user = define({
     forever: (ctx): Promise<string> => ctx.get(user, ctx.key).forever(),
   },
 });
-const post = define({
+const post = defineFunction({
   state: {},
   handlers: {
     sign: transaction(async (ctx, name: string): Promise<string[]> => {

@@ -16,7 +16,6 @@ type Step = number | readonly [Way, key: string] | readonly [Way, key: string, S
 type Way = "plain" | "atomic" | "read";
 type Steps = readonly Step[];
 
-const define = defineFunction.with({ strict: true });
 /** The keys whose plain handlers have begun. */
 const runs: string[] = [];
 
@@ -28,7 +27,7 @@ async function walk(ctx: StatelessContext, steps: Steps): Promise<void> {
   }
 }
 
-const room = define({
+const room = defineFunction({
   state: { visits: crdt.counter() },
   handlers: {
     async plain(ctx, steps: Steps): Promise<void> {

@@ -23,6 +23,7 @@ const parts = {
   },
 };
 const box = defineFunction({
+  whenSplit: "serve",
   ...parts,
   handlers: {
     ...parts.handlers,

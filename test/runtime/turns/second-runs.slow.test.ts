@@ -10,7 +10,6 @@ import {
 import { openStage } from "./stage.ts";
 
 const [minuteMs, dayMs] = [60_000, 86_400_000];
-const define = defineFunction.with({ strict: true });
 const state = { values: crdt.list<number>() };
 type Context = HandlerContext<typeof state>;
 const queries = {
@@ -22,12 +21,12 @@ let script: (ctx: Context) => Promise<number[]> = () => Promise.resolve([]);
 let hangs = false;
 let runCount = 0;
 
-const hasty = define({
+const hasty = defineFunction({
   deadlineMs: 500,
   state,
   handlers: { work: (ctx): Promise<void> => ctx.sleep(hangs ? minuteMs : 0) },
 });
-const book = define({
+const book = defineFunction({
   state,
   queries,
   handlers: {
@@ -41,7 +40,7 @@ const book = define({
     },
   },
 });
-const job = define({
+const job = defineFunction({
   deadlineMs: 5_000,
   state,
   queries,

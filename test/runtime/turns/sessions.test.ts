@@ -7,6 +7,7 @@ import type { TurnRequest } from "../../../src/runtime/turns/turn-request.ts";
 import { TurnStage, type CallDetails } from "../../support/turn-stage.ts";
 
 const counter = defineFunction({
+  whenSplit: "serve",
   state: { count: crdt.counter() },
   handlers: {
     add(ctx) {

@@ -16,7 +16,6 @@ export interface Entry {
   seen: unknown;
 }
 
-const define = defineFunction.with({ whenSplit: "refuse" });
 const roomOf = (key: string): string => key.slice(0, key.indexOf(":"));
 const nameOf = (key: string): string => key.slice(key.indexOf(":") + 1);
 const state = {
@@ -28,7 +27,7 @@ const state = {
 };
 type Context = Pick<HandlerContext<typeof state>, "get" | "find" | "total" | "sleep" | "fail">;
 
-const cell = define({
+const cell = defineFunction({
   state,
   index: { count: ({ count }) => count.value, group: ({ group }) => group.value },
   handlers: {
@@ -62,7 +61,7 @@ const cell = define({
   },
 });
 
-const desk = define({
+const desk = defineFunction({
   handlers: {
     run: transaction(async (ctx, program: Program): Promise<void> => {
       const guard = ctx.get(cell, `${program.room}:${guardName}`);
@@ -78,7 +77,7 @@ async function countsIn(ctx: Pick<Context, "find">, room: string): Promise<Recor
 }
 
 /** Begins work in each possible way. That work searches the room, and reports what it finds. */
-const post = define({
+const post = defineFunction({
   state: {},
   events: { posted: event<string>() },
   tasks: {
@@ -102,7 +101,7 @@ const post = define({
   },
 });
 
-const witness = define({
+const witness = defineFunction({
   state: { log: crdt.table<Entry, number>() },
   follows: [on(post.events.posted, (_, key) => roomOf(key), "look")],
   handlers: {

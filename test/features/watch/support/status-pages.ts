@@ -16,10 +16,9 @@ const counted = <T>(key: string, result: T): T => (ran.push(key), result);
 export const service = { value: 0 };
 /** Lets a test hold a run of `checkedLast`. */
 export const pause = { ended: Promise.resolve() };
-const define = defineFunction.with({ strict: true });
 
 /** It is called `ledger`, so that `keyLedBy` finds its keys. */
-const ledger = define({
+const ledger = defineFunction({
   state: { beats: crdt.counter() },
   index: { isUp: (state) => state.beats.value > 0 },
   handlers: {
@@ -39,7 +38,7 @@ const ledger = define({
   },
 });
 
-const group = define({
+const group = defineFunction({
   state: { keys: crdt.register<string[]>([]) },
   handlers: { list: (ctx, keys: string[]) => ctx.state.keys.set(keys) },
   queries: {
@@ -70,7 +69,7 @@ const group = define({
 type GroupQuery =
   "many" | "each" | "up" | "clocks" | "outside" | "inTurn" | "caught" | "atOnce" | "clocksAtOnce";
 
-const page = define({
+const page = defineFunction({
   queries: {
     many: (ctx, keys: string[]) => ctx.queryMany(ledger, keys, "beats"),
     each: (ctx, keys: string[]) => Promise.all(keys.map((key) => ctx.get(ledger, key).beats())),

@@ -7,7 +7,6 @@ import { crdt, defineFunction } from "latticework";
 
 export const register = defineFunction({
   description: "Keeps what was written last.",
-  whenSplit: "refuse",
   state: { value: crdt.register("") },
   handlers: {
     write(ctx, value: string) {
@@ -20,7 +19,6 @@ export const register = defineFunction({
 
 export const counter = defineFunction({
   description: "Counts, and says how far it has come.",
-  whenSplit: "refuse",
   state: { total: crdt.counter() },
   handlers: {
     add(ctx, by: number) {

@@ -5,6 +5,7 @@
 import { crdt, defineFunction } from "latticework";
 
 export const page = defineFunction({
+  whenSplit: "serve",
   description: "Counts hits, and says how many there were.",
   state: { hits: crdt.counter() },
   handlers: {

@@ -9,7 +9,6 @@ export interface AlarmWish {
 
 export const alarm = defineFunction({
   description: "Rings at set times, where a majority of the owners can be reached.",
-  whenSplit: "refuse",
   state: { rings: crdt.map(crdt.counter()), rungAt: crdt.map<number>() },
   handlers: {
     set(ctx, wishes: readonly AlarmWish[]) {

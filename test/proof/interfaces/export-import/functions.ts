@@ -25,7 +25,6 @@ export interface Stock {
 }
 
 export const stock = defineFunction({
-  whenSplit: "refuse",
   state: {
     sold: crdt.counter(),
     seen: crdt.register(0),

@@ -3,7 +3,6 @@ import { crc32 } from "node:zlib";
 import { crdt, defineFunction } from "latticework";
 
 const order = defineFunction({
-  whenSplit: "refuse",
   state: { text: crdt.register(""), changes: crdt.counter() },
   handlers: {
     place(ctx, text: string): void {

@@ -2,7 +2,6 @@
 import { crdt, defineFunction, transaction } from "latticework";
 
 const account = defineFunction({
-  whenSplit: "refuse",
   state: { balance: crdt.counter() },
   index: { balance: ({ balance }) => balance.value },
   handlers: {

@@ -5,7 +5,6 @@ export type MessageKey = readonly [sentAt: number, id: string];
 export type Row = readonly [MessageKey, { readonly from: string; readonly text: string }];
 
 export const room = defineFunction({
-  whenSplit: "refuse",
   state: { messages: crdt.table<Row[1], MessageKey>() },
   handlers: {
     say(ctx, rows: readonly Row[]): void {

@@ -2,6 +2,7 @@
 import { crdt, defineFunction, event, on, type Live, type View } from "latticework";
 
 const parcel = defineFunction({
+  whenSplit: "serve",
   state: { weight: crdt.counter(), depot: crdt.register(0) },
   index: { weight: ({ weight }) => weight.value, depot: ({ depot }) => depot.value },
   handlers: {
@@ -45,6 +46,7 @@ const queries = {
 };
 
 const sorter = defineFunction({
+  whenSplit: "serve",
   state,
   queries,
   events: { sorted: event<Scan>() },
@@ -58,6 +60,7 @@ const sorter = defineFunction({
 });
 
 const truck = defineFunction({
+  whenSplit: "serve",
   state,
   queries,
   follows: [on(sorter.events.sorted, ([from]) => String(Number(from) % 37), "load")],

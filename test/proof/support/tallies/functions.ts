@@ -6,6 +6,7 @@
 import { crdt, defineFunction } from "latticework";
 
 export const tally = defineFunction({
+  whenSplit: "serve",
   description: "Counts, and serves on both sides of a split.",
   state: { total: crdt.counter() },
   handlers: {
@@ -37,6 +38,7 @@ export const strictTally = defineFunction({
 });
 
 export const latest = defineFunction({
+  whenSplit: "serve",
   description: "Keeps what was written last, by whichever side of a split.",
   state: { value: crdt.register("") },
   handlers: {

@@ -30,7 +30,6 @@ export interface Setting {
 
 type Context = Pick<HandlerContext<never>, "key" | "get" | "send" | "sleep" | "now" | "random">;
 
-const define = defineFunction.with({ strict: true });
 const pollMs = 500;
 
 export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting, version = 1) {
@@ -62,14 +61,14 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
     effects: (ctx: QueryContext<typeof state>) => ctx.state.effects.toArray(),
   };
   const book = () =>
-    define({
+    defineFunction({
       deadlineMs,
       state,
       queries,
       handlers: { note: (ctx, effect: Effect) => ctx.state.effects.push(effect) },
     });
   const [ledger, receipt] = [book(), book()];
-  const account = define({
+  const account = defineFunction({
     deadlineMs,
     state,
     queries,
@@ -80,7 +79,7 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
       },
     },
   });
-  const shop = define({
+  const shop = defineFunction({
     deadlineMs,
     state,
     queries,
@@ -93,7 +92,7 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
   });
 
   // `left` and `right` call each other. The test calls `right` first, so the worker's call is the younger.
-  const left = define({
+  const left = defineFunction({
     deadlineMs,
     state: {},
     handlers: {
@@ -101,7 +100,7 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
       cross: (ctx): Promise<void> => ctx.get(right, ctx.key).touch(),
     },
   });
-  const right = define({
+  const right = defineFunction({
     deadlineMs,
     state: {},
     handlers: {
@@ -116,7 +115,7 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
     },
   });
 
-  const desk = define({
+  const desk = defineFunction({
     state: {},
     events: { ordered: event<string>() },
     handlers: {
@@ -124,7 +123,7 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
       emit: (ctx, key: string) => ctx.emit("ordered", key),
     },
   });
-  const worker = define({
+  const worker = defineFunction({
     deadlineMs,
     state: { exists: crdt.register(false) },
     follows: [on(desk.events.ordered, (key) => key, "work")],
