@@ -11,6 +11,7 @@ import { nextOf } from "../../support/next-of.ts";
 const state = { customer: crdt.register(""), amount: crdt.counter() };
 let computedCount = 0;
 const order = defineFunction({
+  whenSplit: "serve",
   state,
   version: 2,
   index: {

@@ -189,7 +189,7 @@ test("a repetition of a waiting call takes no second effect, although the handle
 });
 
 test("no call overtakes an onExpire that meets a held key", async () => {
-  const options = { whenSplit: "refuse", state: { count: crdt.counter() } } as const;
+  const options = { state: { count: crdt.counter() } } as const;
   const stock = defineFunction({
     ...options,
     handlers: {

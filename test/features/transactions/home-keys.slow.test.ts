@@ -119,7 +119,7 @@ slowTest("home keys count toward the limit of called keys", async () => {
 });
 
 test("the decision waits for the acks of a home key's function", async () => {
-  const options = { whenSplit: "refuse", state: { count: crdt.counter() } } as const;
+  const options = { state: { count: crdt.counter() } } as const;
   const strict = defineFunction({
     ...options,
     acks: "all",

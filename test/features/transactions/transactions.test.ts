@@ -55,7 +55,11 @@ const account = defineFunction({
       (ctx as never as { transact(...given: unknown[]): Value }).transact(account, key),
   },
 });
-const loose = defineFunction({ state: { count: crdt.counter() }, handlers: {} });
+const loose = defineFunction({
+  whenSplit: "serve",
+  state: { count: crdt.counter() },
+  handlers: {},
+});
 const audit = defineFunction({
   whenSplit: "serve",
   state: { sum: crdt.counter() },
@@ -163,7 +167,7 @@ test("mistakes change nothing, and say what to do", async () => {
     [() => bank.client.get("account", "ann").pay([1, "bob"]), /another tag/],
     [() => a.before("{s}b"), /must be synchronous/],
     [() => a.after("{s}b"), /must be synchronous/],
-    [() => a.loosen("{s}b"), /give loose the option whenSplit: "refuse"/],
+    [() => a.loosen("{s}b"), /remove whenSplit: "serve" from loose/],
     [() => a.unsaved("{s}b"), /not written back/],
     [() => a.peek("{s}b"), /a query can only read/],
     [() => a.fill([64, 1]), /can have 64 keys/],

@@ -10,6 +10,7 @@ import { openWallets, outcomeOf, payment, teller, wallet } from "./wallets.ts";
 
 const effects: string[] = [];
 const merging = defineFunction({
+  whenSplit: "serve",
   state: { n: crdt.counter() },
   handlers: { add: (ctx) => ctx.state.n.add(1) },
 });
@@ -102,8 +103,8 @@ test("a transaction keeps its schema, its types and `internal`", async () => {
   assert.equal((await cluster.nodes[0]!.get("script", "s").hidden([""])) satisfies number, 1);
 });
 
-test("a transaction names the function that lacks whenSplit", async () => {
-  await assert.rejects((await open()).run("merge m"), /give merging the option whenSplit/);
+test("a transaction names the function that serves during a split", async () => {
+  await assert.rejects((await open()).run("merge m"), /remove whenSplit: "serve" from merging/);
 });
 
 test("a misplaced transaction fails instead of running unprotected, or not at all", async () => {

@@ -18,6 +18,7 @@ async function open(seed = 1) {
     [];
   const script: { during?: (n: number) => Promise<unknown> | undefined; refuses?: boolean } = {};
   const ledger = defineFunction({
+    whenSplit: "serve",
     state: { booked: crdt.register("") },
     deadlineMs: 5_000,
     handlers: {
