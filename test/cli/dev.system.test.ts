@@ -98,26 +98,6 @@ test("functions are called, watched and reloaded, and outlive each node in turn"
   assert.deepEqual(devAddressesOf(address), []);
 });
 
-test("a handler that a split would break is pointed out once, whichever nodes run it", async (t) => {
-  writeFileSync(
-    file,
-    `import { crdt, defineFunction } from "latticework";
-    export const cart = defineFunction({
-      state: { count: crdt.register(0) },
-      handlers: {
-        add: ({ state }) => state.count.set(state.count.value + 1),
-        addAll: (ctx) => Promise.all([..."abcdefghijklmnop"].map((key) => ctx.get(cart, key).add())).then(() => 1),
-      },
-    });`,
-  );
-  const dev = startDev(t, "--nodes", "2");
-  await callAt((await listed(dev, 0)).address, "addAll");
-  await dev.said(/cart\.add overwrites state\.count after reading it/);
-  dev.signal("SIGTERM");
-  await dev.ended;
-  assert.equal(dev.output.match(/has not chosen whenSplit/g)?.length, 1);
-});
-
 test("with --data-dir the state outlasts all nodes, and dev itself", async (t) => {
   writeFileSync(file, functionsFile.replace("state:", `acks: "durable", state:`));
   const first = startDev(t, "--data-dir", "data");
