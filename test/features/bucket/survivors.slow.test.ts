@@ -9,6 +9,7 @@ import { money, names, openBank } from "./bank.ts";
 const abc = ["a", "b", "c"];
 
 const tally = defineFunction({
+  whenSplit: "serve",
   state: { count: crdt.counter() },
   handlers: { add: (ctx) => ctx.state.count.add(1) },
   queries: { count: (ctx) => ctx.state.count.value },

@@ -5,6 +5,7 @@ import { crdt, defineFunction, type Watch } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
 
 const score = defineFunction({
+  whenSplit: "serve",
   state: { points: crdt.counter() },
   index: { points: (state) => state.points.value },
   handlers: { add: (ctx, points: number) => ctx.state.points.add(points) },

@@ -11,6 +11,7 @@ const rowBytes = 500_000;
 const rowCount = 36;
 const keyBytes = rowCount * rowBytes;
 const album = defineFunction({
+  whenSplit: "serve",
   state: { rows: crdt.table<Uint8Array>() },
   handlers: {
     put: (ctx, row: number) => ctx.state.rows.set(row, new Uint8Array(rowBytes)),
