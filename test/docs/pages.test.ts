@@ -167,7 +167,8 @@ const optionTables: readonly (readonly [string, string, () => unknown, readonly 
     "docs/functions.md",
     "option",
     () => checkFunctionOptions(wrong),
-    ["state", "handlers", "queries"],
+    // The option `watchReads` is accepted, but has no effect.
+    ["state", "handlers", "queries", "watchReads"],
   ],
 ];
 for (const [page, header, refuse, elsewhere] of optionTables) {

@@ -442,6 +442,8 @@ class Simulation {
     this.#unique.judge(this.#cluster, history, this.#violations);
     this.#renewals.judge(this.#violations);
     await this.#judgeWatchers(workload, final);
+    if (this.#watched !== undefined) workload.endQueryWatches();
+    await this.#watched?.judgeRelease();
     await this.#judgeBackups(history);
     observer.stop();
     faults.endSupervision();

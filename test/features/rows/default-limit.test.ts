@@ -56,7 +56,7 @@ test("a node warns once of each reader whose range the default limit has cut sho
   for (const name of ["other", "indexed"]) await run(get(name).fill(101));
   await assert.rejects(run(get("other").refuse()), { code: "not_found" });
   await cluster.time.sleep(5_000);
-  const readers = ["indexed", "other.refuse", "link.count"];
+  const readers = ["indexed", "link.count", "other.refuse"];
   assert.deepEqual(
     warnings.sort(),
     readers.map((reader) => `${reader}: ${cut}`),

@@ -56,7 +56,7 @@ test("the catalogue says what callers need that only have names", () => {
     name: "a",
     handlers: ["add"],
     queries: ["total"],
-    whenSplit: "serve",
+    whenSplit: "refuse",
     acks: 2,
     deadlineMs: 30_000,
     stateless: false,

@@ -113,10 +113,10 @@ export class WatchedCalls {
     await this.#judgeRecovery();
     await this.#judgeQuietChanges(rest);
     for (const watcher of this.#watchers) watcher.close();
-    await this.#judgeRelease();
   }
 
-  async #judgeRelease(): Promise<void> {
+  /** Call it after `finish`, once the other workloads have ended their watched queries too. */
+  async judgeRelease(): Promise<void> {
     const { cluster, violations, clients } = this.#setting;
     const holder = () =>
       cluster.running().find(({ parts }) => parts.feature(watchFeature)!.interests.count > 0);

@@ -80,6 +80,7 @@ export class Workload {
   #order = 0;
   #unanswered = 0;
   #isOver = false;
+  readonly #queryWatches: AsyncIterator<Seen>[] = [];
   /** What each watcher was shown last. */
   readonly #watched = new Map<string, { entity: EntityId; ids: readonly string[] }>();
 
@@ -272,6 +273,11 @@ export class Workload {
     record.answer = { ...how, at: this.#cluster.time.now, order: ++this.#order };
   }
 
+  /** Ends the watches of queries, whose reads the nodes track. */
+  endQueryWatches(): void {
+    for (const results of this.#queryWatches) void results.return?.();
+  }
+
   async #watchSomething(index: number): Promise<void> {
     const entity = this.#drawEntity();
     const who = this.#clients[randomBelow(this.#random, this.#clients.length)]!;
@@ -285,8 +291,11 @@ export class Workload {
       this.#watched.set(String(index), { entity, ids });
     };
     // Every other one watches a query that shows the same.
-    if (index % 2 === 1) for await (const ids of handle.watch("seen")) show(ids);
-    else for await (const { effects } of handle.watch()) show(Object.keys(effects));
+    if (index % 2 === 1) {
+      const results = handle.watch("seen")[Symbol.asyncIterator]();
+      this.#queryWatches.push(results);
+      for await (const ids of { [Symbol.asyncIterator]: () => results }) show(ids);
+    } else for await (const { effects } of handle.watch()) show(Object.keys(effects));
   }
 
   #drawOperation(): OperationName {
