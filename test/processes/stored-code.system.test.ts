@@ -17,7 +17,9 @@ describe("deployed code of 0.8.0", { concurrency: 2 }, () => {
       const project = new Project(t, { "functions.mjs": startFile });
       project.env = { LATTICEWORK_SECRET: secret };
       cpSync(path.join(sample, form), project.at(form), { recursive: true });
-      const bucket = ["--bucket", pathToFileURL(project.at(form)).href];
+      const { href } = pathToFileURL(project.at(form));
+      // The cluster of the sample had data folders, so a node would wait for them without `--from`.
+      const bucket = ["--bucket", href, "--from", href];
       const storage = { bucket, backup: [] }[form] ?? ["--data-dir", form];
       const node = await project.start(...flags, ...storage);
       const run = async (...words: string[]) => {

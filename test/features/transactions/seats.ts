@@ -35,7 +35,6 @@ export const seat = defineFunction({
 });
 
 export const merging = defineFunction({
-  whenSplit: "serve",
   ...options,
   whenSplit: "serve",
   index: { guest: ({ guest }) => guest.value },

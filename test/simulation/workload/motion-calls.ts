@@ -37,6 +37,7 @@ export class MotionCalls {
   readonly #calls: MotionCall[] = [];
   readonly #listings: (readonly string[])[] = [];
   readonly #liveEvents: string[] = [];
+  readonly #reading = new AbortController();
   #totals: AsyncIterator<Total<boolean>> | undefined;
   #liveTotal: Total<boolean> | undefined;
   readonly #problems: string[] = [];
@@ -101,8 +102,11 @@ export class MotionCalls {
           this.#liveEvents.at(-1) === events.get(pressKeys[0])!.at(-1)) &&
         this.#liveTotal?.sum === total.sum,
     );
-    // Watched queries are judged by the interests that remain, and this watch has some too.
-    if (this.#scenario.watchedCallCount > 0) void this.#totals?.return?.();
+    // Watched queries are judged by the interests that remain, and these readers have some too.
+    if (this.#scenario.watchedCallCount > 0) {
+      void this.#totals?.return?.();
+      this.#reading.abort();
+    }
     return {
       calls: this.#calls,
       listings: this.#listings,
@@ -171,7 +175,8 @@ export class MotionCalls {
   }
 
   #readEvents(client: MotionClient, key: string, read: string[]): void {
-    this.#each(client.get("press", key).events(), ({ type, data }) =>
+    const { signal } = this.#reading;
+    this.#each(client.get("press", key).with({ signal }).events(), ({ type, data }) =>
       read.push(type === "gap" ? type : data),
     );
   }
@@ -179,7 +184,9 @@ export class MotionCalls {
   #each<T>(values: AsyncIterable<T>, take: (value: T) => unknown): void {
     (async () => {
       for await (const value of values) take(value);
-    })().catch((error: unknown) => this.#problems.push(String(error)));
+    })().catch((error: unknown) => {
+      if (!this.#reading.signal.aborted) this.#problems.push(String(error));
+    });
   }
 
   async #logs(client: MotionClient): Promise<MotionRecord["logs"]> {

@@ -80,7 +80,7 @@ export class Workload {
   #order = 0;
   #unanswered = 0;
   #isOver = false;
-  readonly #queryWatches: AsyncIterator<Seen>[] = [];
+  readonly #watching = new AbortController();
   /** What each watcher was shown last. */
   readonly #watched = new Map<string, { entity: EntityId; ids: readonly string[] }>();
 
@@ -275,7 +275,7 @@ export class Workload {
 
   /** Ends the watches of queries, whose reads the nodes track. */
   endQueryWatches(): void {
-    for (const results of this.#queryWatches) void results.return?.();
+    this.#watching.abort();
   }
 
   async #watchSomething(index: number): Promise<void> {
@@ -291,11 +291,13 @@ export class Workload {
       this.#watched.set(String(index), { entity, ids });
     };
     // Every other one watches a query that shows the same.
-    if (index % 2 === 1) {
-      const results = handle.watch("seen")[Symbol.asyncIterator]();
-      this.#queryWatches.push(results);
-      for await (const ids of { [Symbol.asyncIterator]: () => results }) show(ids);
-    } else for await (const { effects } of handle.watch()) show(Object.keys(effects));
+    const { signal } = this.#watching;
+    try {
+      if (index % 2 === 1) for await (const ids of handle.with({ signal }).watch("seen")) show(ids);
+      else for await (const { effects } of handle.watch()) show(Object.keys(effects));
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
   }
 
   #drawOperation(): OperationName {
