@@ -46,10 +46,10 @@ describe("deployed code of 0.8.0", { concurrency: 2 }, () => {
 });
 
 test("a new deploy of the same code is refused, and told which option to remove", async (t) => {
-  const project = new Project(t, { "functions.mjs": startFile, "old.mjs": sourceOf("three") });
+  const project = new Project(t, { "functions.mjs": startFile, "old.ts": sourceOf("three") });
   project.env = { LATTICEWORK_SECRET: secret };
   const node = await project.start(...flags);
-  const { how, stderr } = await project.run(["deploy", "old.mjs", "--node", node.address]);
+  const { how, stderr } = await project.run(["deploy", "old.ts", "--node", node.address]);
   assert.notEqual(how, 0);
   assert.match(stderr, /strict cannot be turned off/);
 });
