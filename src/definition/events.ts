@@ -153,7 +153,7 @@ export type SubscriptionOf<H> = string extends keyof H
 export const gapEvent = "gap";
 
 /** Declares an event whose data only the compiler checks: `events: { paid: event<number>() }`. */
-export function event<D = undefined>(): StandardSchema<D> {
+export function event<D = undefined>(): StandardSchema<NoInfer<D>> {
   const validate = (value: unknown): { value: D } => ({ value: value as D });
   return { "~standard": { version: 1, vendor: "latticework", validate } };
 }

@@ -98,7 +98,7 @@ test("values are copies, and one that is changed but not written back is noticed
   const value = rows.range()[0]![1] as { n: number };
   value.n = 2;
   assert.equal(rows.get("a"), value);
-  assert.deepEqual(draft.unsaved?.path, ["rows"]);
+  assert.deepEqual(draft.unsaved?.path, ["o/rows"]);
   rows.set("a", value);
   assert.equal(draft.unsaved, undefined);
   value.n = 3;

@@ -184,3 +184,11 @@ defineFunction.with({ strict: false });
 defineFunction({ state: {}, watchReads: false });
 // @ts-expect-error a Date is no value
 defineFunction({ handlers: { now: () => new Date() } });
+
+// An event that names no type has no data, rather than any.
+defineFunction({
+  state: {},
+  events: { closed: event() },
+  // @ts-expect-error it takes no data
+  handlers: { close: (ctx) => ctx.emit("closed", 1) },
+});
