@@ -204,6 +204,15 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     [1, "c"],
   ],
+  "a template literal that looks like the bundler's output": [
+    {
+      "main.ts": `export const functions = (await import("./a.ts")).all;`,
+      "a.ts": 'import "./late.ts"; export const all = [`\n    await init_late();\n`];',
+      "late.ts": "export const late = await 1;",
+      ...esm,
+    },
+    ["\n    await init_late();\n"],
+  ],
   "standard decorators": [{ "main.ts": decorated, ...config({}) }, ["object"]],
   "decorators without a configuration": [
     { "main.ts": decorated },

@@ -26,8 +26,9 @@ const kinds = "the URL of a key set (JWKS), a public key, or a shared secret";
 export function checkJwtKey(key: unknown): JwtKey {
   if (typeof key === "string") return keyOfText(key);
   if (isBytes(key)) {
-    // As a secret, a public key would let everybody who has it sign tokens.
-    const text = textOf(key, { isLenient: true });
+    // As a secret, a public key would let everybody who has it sign tokens. In UTF-16 without a
+    // byte-order mark, its letters alternate with zeros.
+    const text = textOf(key, { isLenient: true }).replaceAll("\0", "");
     return text.includes(pemMark) ? keyOfPem(text) : plainBytes(key);
   }
   if (isSecretObject(key)) return plainBytes(key.export());
