@@ -9,7 +9,7 @@ import { jwtAuth, type Authenticate, type JwtOptions } from "../../src/entry/nod
 import { tokenBytesMax, VerifiedTokens } from "../../src/gateway/auth/verified-tokens.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import { listen } from "./support/listen.ts";
-import { savedForms } from "../support/saved-texts.ts";
+import { savedForms, utf16le } from "../support/saved-texts.ts";
 
 const secret = "0123456789abcdef0123456789abcdef";
 const bytesOf = (text: string) => new TextEncoder().encode(text);
@@ -55,7 +55,7 @@ test("a secret and a public key may be strings, and a public key is never taken 
   );
   const { publicKey, privateKey } = newPair();
   const pem = String(publicKey.export({ type: "spki", format: "pem" }));
-  for (const key of [pem, pem.replaceAll("\n", "\\n"), ...savedForms(pem)]) {
+  for (const key of [pem, pem.replaceAll("\n", "\\n"), ...savedForms(pem), utf16le(pem)]) {
     const auth = jwtAuth({ key, audience: "app" });
     assert.equal(await outcome(auth, sign(privateKey)), "ann");
     assert.equal(await outcome(auth, sign(bytesOf(pem))), "unauthenticated");
