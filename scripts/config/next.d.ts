@@ -4,12 +4,6 @@
  */
 declare module "next/headers" {
   export function headers(): Promise<Headers>;
-  /** The template of release 0.5.0 uses this. */
-  export function cookies(): Promise<{
-    get(name: string): { value: string } | undefined;
-    set(name: string, value: string, options: object): unknown;
-    delete(name: string): unknown;
-  }>;
 }
 
 declare module "next/server" {

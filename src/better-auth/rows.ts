@@ -185,10 +185,5 @@ export function changed(row: Row | null, change: Change): Row | null {
   const sums = Object.entries(change.add).map(
     ([field, amount]) => [field, (sizeOf(whole[field] ?? 0) || 0) + amount] as const,
   );
-  // Older web servers send no date lists, and the dates of a field end with its value.
-  const lists = Object.keys(change.set)
-    .map(dateListName)
-    .filter((name) => name in whole);
-  const emptied = lists.map((name) => [name, null] as const);
-  return { ...whole, ...Object.fromEntries([...sums, ...emptied]), ...change.set };
+  return { ...whole, ...Object.fromEntries(sums), ...change.set };
 }

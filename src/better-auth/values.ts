@@ -26,7 +26,7 @@ export function rowOf(columns: Columns, fields: unknown = {}): Row {
     if (value === null && column.refusesNull) throw invalid(`${name} is required`);
     const field = checked(column, value);
     if (!column.keepsDates) return [[name, field]];
-    // An empty list is written too, since older functions would keep the former one.
+    // An empty list is written too, because it replaces the former one.
     return [
       [name, field],
       [dateListName(name), dateListOf(value, field)],

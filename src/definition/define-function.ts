@@ -120,7 +120,7 @@ export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
 
 /**
  * The optional parts of a function definition: its events, index, subscriptions, documents and
- * tasks. Definitions made by older versions of the package lack them.
+ * tasks.
  */
 export type Connections = Partial<Published<Readonly<Record<string, EventType>>, AnyIndex>> & {
   readonly follows?: readonly Subscription[];
