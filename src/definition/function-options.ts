@@ -45,8 +45,8 @@ export interface FunctionOptions {
    * @default true, but false if the cluster authenticates clients (`startNode({ auth })`)
    */
   readonly watchState?: boolean | undefined;
-  /** Has no effect: a watched query always follows all that it has read. */
-  readonly watchReads?: true | undefined;
+  /** Has no effect: a watched query always follows all that it has read. `false` is refused. */
+  readonly watchReads?: boolean | undefined;
   /**
    * An entity expires this many milliseconds after its state last changed, 1 … ten years, and then
    * starts again with empty state. `ctx.expireIn` sets another time.
@@ -71,8 +71,8 @@ export interface FunctionOptions {
 
 /** The argument of `defineFunction.with`. */
 export interface FunctionDefaults extends FunctionOptions {
-  /** Has no effect: every function is strict. */
-  readonly strict?: true | undefined;
+  /** Has no effect: every function is strict. `false` is refused. */
+  readonly strict?: boolean | undefined;
 }
 
 /** A function's validated options, with defaults filled in. */

@@ -14,13 +14,20 @@ import { importsLikeNode } from "./project-files.ts";
 /**
  * Defines `latticeworkAfter(waiter, init)`, which runs a lazy module and waits for it, unless that
  * module is waiting for `waiter`. Both stand for the functions into which esbuild wraps lazy modules.
+ * Whoever waits for a module also waits for the rest of its cycle, as in Node.js. The user's top-level
+ * names share this scope, so built-ins are reached through `globalThis`.
  */
-export const cyclesPrelude = `const latticeworkAfter = async (waiter, init) => {
-  const reached = new Set([init]);
-  for (const each of reached) for (const next of each.awaited ?? []) reached.add(next);
-  if (reached.has(waiter)) return;
-  (waiter.awaited ??= new Set()).add(init);
-  try { await init(); } finally { waiter.awaited.delete(init); }
+export const cyclesPrelude = `const latticeworkAfter = async (waiter, first) => {
+  const { Set } = globalThis;
+  const inits = new Set([first]);
+  for (const init of inits) {
+    const reached = new Set([init]);
+    for (const each of reached) for (const next of each.awaited ?? []) reached.add(next);
+    if (reached.has(waiter)) { (waiter.skipped ??= new Set()).add(init); continue; }
+    (waiter.awaited ??= new Set()).add(init);
+    try { await init(); } finally { waiter.awaited.delete(init); }
+    for (const next of init.skipped ?? []) inits.add(next);
+  }
 };`;
 
 export const bundleOptions = {
@@ -49,7 +56,10 @@ export function outputOf({ outputFiles, metafile }: Built): { code: string; mapC
  */
 function withWholeDefault(output: string): string {
   return output
-    .replace(/^(var __toESM\d* = .* (\w+) != null) \?/m, "$1 && !($2 instanceof Promise) ?")
+    .replace(
+      /^(var __toESM\d* = .* (\w+) != null) \?/m,
+      "$1 && !($2 instanceof globalThis.Promise) ?",
+    )
     .replace(/^( +isNodeMode \|\| .*!(\w+)\.__esModule) \?/m, '$1 || !("default" in $2) ?');
 }
 

@@ -4,7 +4,7 @@ import { esbuild } from "./load-esbuild.ts";
 
 /** Finds the name of a class or a function, which may be that of its variable. */
 const declaration =
-  /\b(?:class|function\*?)\s+([\p{ID_Continue}$]+)|(?<![\p{ID_Continue}$.])([\p{ID_Continue}$]+) = (?=class\b|function\b|async\b|\(.*\) =>)/gu;
+  /\b(?:class|function\*?)\s+([\p{ID_Continue}$]+)|(?<![\p{ID_Continue}$.])([\p{ID_Continue}$]+) = (?=class\b|function\b|async\b|\(.*(?:\) =>|[[{(]$))/gmu;
 
 /** Those of `names` that JavaScript uses without declaring them. Strings and comments do not count. */
 export function freeNames(code: string, names: readonly string[]): readonly string[] {

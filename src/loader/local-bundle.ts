@@ -49,6 +49,11 @@ export interface LocalBundle {
   readonly scopes: ReadonlyMap<string, string>;
 }
 
+export const notFoundCode = "ERR_MODULE_NOT_FOUND";
+
+/** Matches the name of a file of code. */
+const sourceName = /(?<!\.d)\.[cm]?[jt]sx?$/;
+
 /** Gives each bundle a name of its own, under which Node.js keeps its source map. */
 let bundleCount = 0;
 
@@ -61,6 +66,7 @@ export async function localBundle(request: Import, project: Project): Promise<Lo
   const name = `${request.importer}.bundle-${bundleCount}.js`;
   const bundler = new LocalBundler(request, project, name);
   const first = await bundler.build([]);
+  refuseMissing(first);
   bundler.keepNames(first);
   bundler.allowAwait(first);
   const files = Object.entries(first.metafile.inputs)
@@ -80,6 +86,22 @@ export async function localBundle(request: Import, project: Project): Promise<Lo
   };
 }
 
+/**
+ * Refuses a missing module that is sure to be imported. One that only a `require` leads to fails when
+ * it runs, which may be never.
+ */
+function refuseMissing({ metafile: { inputs } }: Built): void {
+  const imported = new Set(inputs["<stdin>"]!.imports.map((each) => each.path));
+  const problems: string[] = [];
+  for (const input of imported) {
+    if (input.startsWith("missing:"))
+      problems.push(JSON.parse(input.slice("missing:".length)) as string);
+    for (const { path: next, kind } of inputs[input]?.imports ?? [])
+      if (kind === "import-statement") imported.add(next);
+  }
+  if (problems.length > 0) throw new Error(problems.join("\n"));
+}
+
 export function assetTypeOf({ type }: Readonly<Record<string, string>> = {}): Import["type"] {
   return type === "text" || type === "bytes" ? type : undefined;
 }
@@ -88,6 +110,7 @@ class LocalBundler {
   /** What esbuild has been given, by file. */
   readonly sources = new Map<string, Source>();
   readonly scopes = new Map<string, string>();
+  readonly #missing = new Set<string>();
   readonly #request: Import;
   readonly #project: Project;
   readonly #name: string;
@@ -126,17 +149,24 @@ class LocalBundler {
       return await esbuild().bundle(options, hooks);
     } catch (error) {
       const { errors } = error as Partial<Esbuild.BuildFailure>;
-      throw errors === undefined ? error : new Error(problemsOf(errors, this.sources).join("\n"));
+      if (errors === undefined) throw error;
+      // A missing module may be the cause of the other problems.
+      throw new Error([...this.#missing, ...problemsOf(errors, this.sources)].join("\n"), {
+        cause: error,
+      });
     }
   }
 
   /** Compiles again the files in which a build has renamed a class or a function. */
-  keepNames({ outputFiles }: Built): void {
+  keepNames({ outputFiles, metafile }: Built): void {
+    const { text } = outputFiles.find((each) => each.path.endsWith(".js"))!;
     // esbuild names each file in a comment above its code.
-    for (const part of outputFiles
-      .find((each) => each.path.endsWith(".js"))!
-      .text.split(/^\/\/ /m)) {
-      const file = withoutQuery(path.resolve(part.slice(0, part.indexOf("\n"))));
+    const heads = [...text.matchAll(/^\/\/ (.+)$/gm)].filter(([, name]) =>
+      Object.hasOwn(metafile.inputs, name!),
+    );
+    for (const [at, head] of heads.entries()) {
+      const file = withoutQuery(path.resolve(head[1]!));
+      const part = text.slice(head.index, heads[at + 1]?.index);
       const source = this.sources.get(file);
       if (source !== undefined && hasRenamed(source.contents, part))
         this.sources.set(file, this.#sourceOf(file, true));
@@ -169,12 +199,20 @@ class LocalBundler {
     if (namespace.startsWith("imported")) return { namespace: id, path: importer };
     // These are imports of built-in modules, and the files that a style sheet refers to.
     if (kind !== "import-statement" && kind !== "require-call") return { external: true };
-    const target = await (namespace === "entry"
-      ? this.#project.find(this.#request, "lazy")
-      : this.#project.find(
-          { id, importer, type: assetTypeOf(request.with) },
-          kind === "require-call" ? "require" : "import",
-        ));
+    let target: Target;
+    try {
+      target = await (namespace === "entry"
+        ? this.#project.find(this.#request, "lazy")
+        : this.#project.find(
+            { id, importer, type: assetTypeOf(request.with) },
+            kind === "require-call" ? "require" : "import",
+          ));
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (code !== notFoundCode) throw error;
+      this.#missing.add(message);
+      return { namespace: "missing", path: JSON.stringify(message) };
+    }
     if (target.way === "bundled") return fileAt(target.key);
     const hasDefault = target.way === "imported" && target.hasDefault;
     return {
@@ -204,6 +242,7 @@ class LocalBundler {
     const texts: Record<string, string> = {
       entry: `import * as all from "target" ${type ? `with { type: "${type}" }` : ""}; export { all };`,
       required: `module.exports = latticeworkHost.require(${quotedKey});`,
+      missing: `module.exports = {}; throw Object.assign(new Error(${quotedKey}), { code: "${notFoundCode}" });`,
       imported: names,
       "imported-default": `${names} export { default } from "names";`,
       names: `module.exports = latticeworkHost.namespaceOf(${quotedKey});`,
@@ -249,10 +288,16 @@ class LocalBundler {
     const mustBundle = (id: string): boolean => this.#project.mustBundle(id, file);
     const [first, ...calls] = code.split(callee);
     const candidates = calls.flatMap((call) => {
-      const start = /^\(["`](\.\.?\/[^"`$]+\/)(?:\$\{|" \+)/.exec(call)?.[1];
+      const [, start, prefix = ""] =
+        /^\(["`](\.\.?\/[^"`$]+\/)([^"`$/]*)(?:\$\{|" \+)/.exec(call) ?? [];
       const folder = path.resolve(file, "..", start ?? "");
       if (start === undefined || !existsSync(folder)) return [];
-      return readdirSync(folder).flatMap((name) => (name.endsWith(".d.ts") ? [] : start + name));
+      return readdirSync(folder, { withFileTypes: true })
+        .filter(
+          (each) =>
+            each.name.startsWith(prefix) && (each.isDirectory() || sourceName.test(each.name)),
+        )
+        .map(({ name }) => start + name);
     });
     const followed = calls.map((call) => {
       const id = /^\("([^"\\]*)"\)/.exec(call)?.[1];

@@ -96,7 +96,7 @@ export class NativeFiles {
     });
     const dependsOnBundle = ({ id, form, clause, file: target }: PlainImport): boolean =>
       // Node.js cannot reload what it imports, and a computed name may stand for a bundled file.
-      (form === "dynamic" && (this.#isReloaded || (id === undefined && !isModule))) ||
+      (form === "dynamic" && (this.#isReloaded || id === undefined)) ||
       (this.#provided.has(id ?? "") && !findsThisPackage(id!, file)) ||
       (target !== undefined && (needsBundle(target) || this.#namesCommonJs(clause, target)));
     return imports?.some(dependsOnBundle) === false ? imports : undefined;

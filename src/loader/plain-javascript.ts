@@ -117,7 +117,9 @@ function writtenImportsOf(file: string): readonly PlainImport[] | undefined {
         : { id, form: "dynamic", clause: "" },
     );
   // A computed name is left to Node.js, unless the file shows that it may be one for the compiler.
-  if (imports.some(({ id }) => id === undefined) && compiledName.test(source)) return undefined;
+  const computed = parsed[0].filter(({ n: id, d }) => d >= 0 && id === undefined);
+  const isOwnName = computed.some(({ s, se }) => /["'`]/.test(source.slice(s, se)));
+  if (isOwnName || (computed.length > 0 && compiledName.test(source))) return undefined;
   for (const [, , id] of isModule ? [] : source.matchAll(/(?<![\w$.])require\((["'])([^"']+)\1\)/g))
     imports.push({ id, form: "require", clause: "" });
   return imports;

@@ -11,6 +11,7 @@ import { BundledFiles, urlOf, type Exports, type Init } from "./bundled-files.ts
 import {
   assetTypeOf,
   localBundle,
+  notFoundCode,
   type Import,
   type Project,
   type Target,
@@ -185,5 +186,5 @@ export class ProjectLoader implements Project {
 
 function notFound(id: string, importer: string): Error {
   const message = `Cannot find module '${id}' from ${importer}: ${importAdvice(id, importer)}`;
-  return Object.assign(new Error(message), { code: "ERR_MODULE_NOT_FOUND" });
+  return Object.assign(new Error(message), { code: notFoundCode });
 }

@@ -213,6 +213,51 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     ["\n    await init_late();\n"],
   ],
+  "two lazy imports of one cycle that awaits": [
+    {
+      "main.ts": `export const functions = await Promise.all([import("./a.ts"), import("./b.ts")].map(async (each) => (await each).get()));`,
+      "a.ts": `import { b } from "./b.ts"; export const a = await new Promise((end) => setTimeout(end, 1_000, "a")); export const get = () => b;`,
+      "b.ts": `import { a } from "./a.ts"; export const b = "b"; export const get = () => a;`,
+      ...esm,
+    },
+    ["b", "a"],
+  ],
+  "classes with the names of built-ins": [
+    {
+      "main.ts": `import { Set } from "./tennis.ts"; export const functions = [Set.name, (await import("./a.ts")).late];`,
+      "tennis.ts": "export class Set {}",
+      "a.ts": `export { late } from "./late.ts";`,
+      "late.ts": "export const late = await 1;",
+      ...esm,
+    },
+    ["Set", 1],
+  ],
+  "names that clash, after a comment in a template and with parameters on several lines": [
+    {
+      "main.ts": `import * as a from "./a.ts"; import * as b from "./b.ts"; import * as c from "./c.ts";
+        export const functions = [a.Order, b.Order, a.sum, c.sum].map(({ name }) => name);`,
+      "a.ts": "export class Order {}; export const sum = () => 1;",
+      "b.ts": "export const text = `\n// a comment\n`;\nexport class Order {}",
+      "c.ts": "export const sum = ({\na,\nb }: any) => a + b;",
+      ...esm,
+    },
+    ["Order", "Order", "sum", "sum"],
+  ],
+  "an import with attributes in a template literal": [
+    {
+      "main.ts": 'export const functions = [`\nimport a from "a" with { type: "json" };\n`];',
+      ...esm,
+    },
+    ['\nimport a from "a" with { type: "json" };\n'],
+  ],
+  "comparisons that look like a generic call": [
+    {
+      "main.ts":
+        "const [a, b] = [1, 9].map(Number); export const functions = [(a < b), (b > (a + 1) * 2)];",
+      ...esm,
+    },
+    [true, true],
+  ],
   "standard decorators": [{ "main.ts": decorated, ...config({}) }, ["object"]],
   "decorators without a configuration": [
     { "main.ts": decorated },
@@ -818,7 +863,7 @@ export const nativeProjects: Readonly<Record<string, readonly [Files, unknown]>>
       [
         {
           [name]: text,
-          "settings.mjs": `// Use import.meta.dirname instead of __dirname.\nexport default {}; ${computed}`,
+          "settings.mjs": `// Use import.meta.dirname instead of __dirname.\nexport default {};`,
           "node_modules/reader/package.json": `{ "exports": "./main.mjs" }`,
           "node_modules/reader/main.mjs": `export { default } from "../../settings.mjs";`,
         },
@@ -892,6 +937,35 @@ export const lateProjects: Readonly<Record<string, readonly [Files, unknown]>> =
       ...config(alias),
     },
     [["ran"], 1, 1, 2, 3, 1, 1, 1],
+  ],
+  "a computed import in JavaScript of a file that shares a bundled one": [
+    {
+      "main.ts": `import { all } from "./all.mjs"; import { load } from "./load.mjs"; await load("tax"); export const functions = all;`,
+      "all.mjs": `import { make } from "lists"; export const all = make();`,
+      "load.mjs": "export const load = (name) => import(`./${name}.mjs`);",
+      "tax.mjs": `import { all } from "./all.mjs"; all.push("tax");`,
+      "node_modules/lists/index.js": "exports.make = () => [];",
+      ...esm,
+    },
+    ["tax"],
+  ],
+  "a computed import without an extension, in plain JavaScript": [
+    {
+      "main.mjs":
+        "const load = (name) => import(`./${name}`); export const functions = [(await load('a')).a];",
+      "a.mjs": "export const a = 1;",
+    },
+    [1],
+  ],
+  "a missing package that only a require leads to": [
+    {
+      "main.ts": `const tried = (run: () => unknown) => { try { return run(); } catch ({ code }: any) { return code; } };
+        export const functions = ["en", "en.test"].map((name) => tried(() => require("./texts/" + name).hi));`,
+      "texts/en.ts": `export const hi = "hi";`,
+      "texts/LICENSE": "Not code, at all.",
+      "texts/en.test.ts": `import { test } from "absent"; test();`,
+    },
+    ["hi", "ERR_MODULE_NOT_FOUND"],
   ],
   "import.meta.env in JavaScript, however it is written": [
     {

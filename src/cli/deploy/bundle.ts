@@ -64,7 +64,7 @@ export async function bundleOf(
   const { code: output, mapComment } = outputOf(built);
   if (exportsAuth(output))
     warn("auth is not applied: the nodes keep the auth of their start file until you restart them");
-  const patched = withOptionalExtensions(output).replace(authMark, "");
+  const patched = withWholeCycles(withOptionalExtensions(output)).replace(authMark, "");
   const { code, uses } = bindFileUses(patched, built.metafile);
   // Such code often never runs on a node, so it gets only a warning.
   const byOwner = new Map(uses.map((use) => [packageOf(use.file) ?? use.file, use]));
@@ -117,6 +117,12 @@ function withOptionalExtensions(output: string): string {
   const lookup = /^(var __glob\d* = .*\n +var \w+ = )(\w+)\[(\w+)\];/m;
   const endings = JSON.stringify(["", ".js", ".json", ".ts", "/index.js", "/index.ts"]);
   return output.replace(lookup, `$1${endings}.map((end) => $2[$3 + end]).find((found) => found);`);
+}
+
+/** Patches esbuild's output so that an `import()` waits for the whole cycle of its module. */
+function withWholeCycles(output: string): string {
+  const lazyImport = /\b(init_[\w$]+)\(\)(?=\.then\(\(\) => [\w$]+_exports\d*\))/g;
+  return output.replace(lazyImport, "latticeworkAfter(() => {}, $1)");
 }
 
 function exportsAuth(output: string): boolean {

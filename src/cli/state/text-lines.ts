@@ -169,7 +169,10 @@ async function* decoded(
       text = decoder.decode(bytes, { stream: bytes !== undefined });
     } catch (cause) {
       const problem = `line ${line} has bytes that are not ${decoder.encoding.toUpperCase()}`;
-      throw new Error(`${problem}; save the file as UTF-8${way}`, { cause });
+      throw new Error(
+        `${problem}; mend that line if only it is damaged, or else save the file as UTF-8${way}`,
+        { cause },
+      );
     }
     if (flags !== undefined && flags.encoding === undefined && text.includes("\0"))
       throw new Error(

@@ -12,8 +12,7 @@ import type { EntityName } from "../../model/ids.ts";
 import { sendersPageMax } from "../../node/reports/refused-sends.ts";
 import { notReportedNotes } from "../../views/failure-rows.ts";
 import { notReported, survey } from "../views/survey.ts";
-import type { Sweep } from "./sweep.ts";
-import { type Job, type Jobs } from "./sweep.ts";
+import type { Job, Jobs, Sweep } from "./sweep.ts";
 
 interface Order {
   readonly action: BatchRequest["action"];

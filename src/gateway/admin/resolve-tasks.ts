@@ -18,8 +18,7 @@ import { uncoveredNotes } from "../../views/failure-rows.ts";
 import type { ListedTaskView, TaskAction } from "../../views/task-views.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { gatherTasks, taskOf } from "../views/tasks.ts";
-import type { Sweep } from "./sweep.ts";
-import { type Job, type Jobs } from "./sweep.ts";
+import type { Job, Jobs, Sweep } from "./sweep.ts";
 
 const pageSize = 2_000;
 

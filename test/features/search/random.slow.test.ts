@@ -137,7 +137,9 @@ class Run {
   }
 
   async #write(): Promise<void> {
-    const writes = Array.from({ length: 40 }, this.#draw.key).map((key, at) => {
+    // Each key is written once, because calls that are retried may change their order.
+    const keys = new Set(Array.from({ length: 40 }, this.#draw.key));
+    const writes = [...keys].map((key, at) => {
       if (at % 5 === 0 && this.#posts.delete(key)) return this.#post(key).remove();
       const post = this.#draw.post();
       this.#posts.set(key, post);

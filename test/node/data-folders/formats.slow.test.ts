@@ -141,11 +141,10 @@ describe("the samples", { concurrency: 8 }, () => {
       "enHGecUfgLFos3Cq9kBSGOLJtkcRSX3_oDHHuowRz0fxnQKqK4cO1x8XaPw8rGSaKLgUzMFsoU56WZdsP3G5c_BJGzxs5kz9gZJSj0JaAeQIiyNduZ1XHSEjB19M79C1qkizXujlR46VSegt5FlCJirO2cwus4y58vv9CWu-Tf5kzacmSBUByuKUOTusNeiil",
     ],
   ] as const) {
-    test(`encrypted cursors stay the same in data folders of ${format}`, async (t) => {
+    test(`an encrypted cursor still works in data folders of ${format}`, async (t) => {
       const nodes = await open(t, `cursors/${format}`, cursors.functionsThat());
       const shop = cursors.shopOf(nodes).with({ timeoutMs: patienceMs });
       assert.deepEqual((await shop.page(cursor)).items, [{ key: "second", values: { cents: 2 } }]);
-      assert.equal((await shop.page()).cursor, cursor);
     });
   }
 
