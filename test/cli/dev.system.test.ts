@@ -142,7 +142,7 @@ test("a change of .env or of a file that was missing reloads, and errors are rea
   const { address, pid } = await listed(dev, 0);
   assert.equal(await callAt(address, "greet"), "hello");
   await runCli(["call", "cart/alice", "fail", "--node", address]);
-  await dev.said(/\n +Error: no tea\n +at .*functions\.ts:12:/);
+  await dev.said(/\n +Error: no tea\n +at .*functions\.ts:9:/);
 
   writeFileSync(env, "GREETING=hi\n");
   await dev.said(/reloaded/);

@@ -255,7 +255,7 @@ test("a backup to standard output is restored with its sends, once, also if that
   const { from, to, sent, passed } = await withSends(t);
   const { how, stdout, stderr } = await run(from, "backup", "-");
   assert.deepEqual([how, stderr], [0, ""]);
-  assert.match(stdout, /"format":13,.*"pendingSends":3,.*"sha256":"\w+"\}\n$/);
+  assert.match(stdout, /"format":14,.*"pendingSends":3,.*"sha256":"\w+"\}\n$/);
   await writeFile(path.join(folder, "piped"), stdout);
   const { caller } = to.parts;
   const change = caller.change.bind(caller);

@@ -69,7 +69,7 @@ for (const sample of [
   "0.6.0-one-partition",
   "0.7.0",
   "0.8.0",
-  "format-14",
+  "before-0.9.0",
 ]) {
   test(`the backup ${sample} is restored with its table, unique values and versions`, async () => {
     await using node = await startNode({
