@@ -199,26 +199,21 @@ class LocalBundler {
     if (namespace.startsWith("imported")) return { namespace: id, path: importer };
     // These are imports of built-in modules, and the files that a style sheet refers to.
     if (kind !== "import-statement" && kind !== "require-call") return { external: true };
-    let target: Target;
-    try {
-      target = await (namespace === "entry"
+    const found =
+      namespace === "entry"
         ? this.#project.find(this.#request, "lazy")
         : this.#project.find(
             { id, importer, type: assetTypeOf(request.with) },
             kind === "require-call" ? "require" : "import",
-          ));
-    } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException;
-      if (code !== notFoundCode) throw error;
-      this.#missing.add(message);
-      return { namespace: "missing", path: JSON.stringify(message) };
-    }
-    if (target.way === "bundled") return fileAt(target.key);
-    const hasDefault = target.way === "imported" && target.hasDefault;
-    return {
-      namespace: hasDefault ? "imported-default" : target.way,
-      path: JSON.stringify(target.key),
-    };
+          );
+    return found.then(resultFor, (error: unknown) => this.#standInForMissing(error));
+  }
+
+  #standInForMissing(error: unknown): Esbuild.OnResolveResult {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== notFoundCode) throw error;
+    this.#missing.add(message);
+    return { namespace: "missing", path: JSON.stringify(message) };
   }
 
   #load({
@@ -309,6 +304,15 @@ class LocalBundler {
       .map((id) => `\n() => require(${JSON.stringify(id)});`);
     return [first, ...followed, ...unused].join("");
   }
+}
+
+function resultFor(target: Target): Esbuild.OnResolveResult {
+  if (target.way === "bundled") return fileAt(target.key);
+  const hasDefault = target.way === "imported" && target.hasDefault;
+  return {
+    namespace: hasDefault ? "imported-default" : target.way,
+    path: JSON.stringify(target.key),
+  };
 }
 
 function fileAt(key: string): Esbuild.OnResolveResult {

@@ -60,8 +60,8 @@ test("strict and watchReads change nothing, and cannot be turned off", () => {
   for (const parts of [{ state }, { state, watchReads: true }, { handlers }] as const)
     assert.deepEqual(released(parts as never).settings, defineFunction(parts as never).settings);
   for (const [wrong, advice] of [
-    [() => released.with({ strict: false } as never), /strict cannot.*whenSplit: "serve"/],
-    [() => released.with({ watchReads: false } as never), /watchReads cannot.*Leave it out/],
+    [() => released.with({ strict: false }), /strict cannot.*whenSplit: "serve"/],
+    [() => released.with({ watchReads: false }), /watchReads cannot.*Leave it out/],
     [() => define({ state, watchReads: false }), /watchReads cannot.*Leave it out/],
   ] as const)
     refuses(wrong, "invalid_argument", advice);
