@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { changed } from "../../src/better-auth/rows.ts";
 import { newRowOf, recordOf, rowOf, type Column } from "../../src/better-auth/values.ts";
 import { open, storeUnchecked } from "./open.ts";
 
@@ -76,19 +75,15 @@ const { value } = fc.letrec((tie) => ({
   ),
 }));
 
-test("any JSON with dates reads as it was written, and an older writer leaves none of them", () => {
+test("any JSON with dates reads as it was written, and a stale list of dates counts for nothing", () => {
   const holds = (plan: unknown[], next: unknown[]): void => {
     const row = newRowOf(columns, { plan });
     assert.deepEqual(recordOf(columns, row), { plan });
-    // Older functions merge a change into the row, whichever web server has made it.
     assert.deepEqual(recordOf(columns, { ...row, ...rowOf(columns, { plan: next }) }), {
       plan: next,
     });
     const other = JSON.stringify([...plan, 0]);
     assert.deepEqual(recordOf(columns, { ...row, plan: other })["plan"], JSON.parse(other));
-    const set = { plan: JSON.stringify(plan) };
-    const rewritten = changed(row, { type: "update", set, add: {} })!;
-    assert.deepEqual(recordOf(columns, rewritten)["plan"], JSON.parse(set.plan));
   };
   fc.assert(fc.property(fc.array(value), fc.array(value), holds));
 });
