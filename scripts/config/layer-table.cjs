@@ -157,16 +157,11 @@ exports.layers = {
     builtins: ["*"],
   },
   "features/search/cursor-keys": { imports: ["platform/node"] },
-  "features/transactions/loose-work": { imports: ["platform/node"] },
   "features/search/query": { imports: [], ...pure },
   "features/watch/subscriptions": { imports: [], ...pure },
   views: { imports: [], ...pure },
   node: {
-    imports: [
-      ...allBelowNode,
-      "features/search/cursor-keys/key-store",
-      "features/transactions/loose-work",
-    ],
+    imports: [...allBelowNode, "features/search/cursor-keys/key-store"],
     globals: ["Buffer"],
     builtins: ["*"],
   },

@@ -68,6 +68,7 @@ import {
   type FailedTaskReader,
 } from "./tasks.ts";
 import type { Untyped } from "./untyped.ts";
+import { isTransaction } from "./transaction.ts";
 
 /** The `ctx` of handlers with the state `S`, the events `E` and the tasks `T`. */
 export type ContextOf<S, E, T = Nothing> = HandlerContext<S> &
@@ -355,6 +356,7 @@ function define(
     if (!Object.hasOwn(handlers, name)) continue;
     throw invalid(`${quote(name)} is both a handler and a query: give one of them another name`);
   }
+  if (settings.autonomous) checkUnwrapped({ ...handlers, ...queries, onExpire });
   const migrate = checkMigrate(parts.migrate, { version: settings.version, isStateless });
   const definition: object = {
     "~latticework": "function" as const,
@@ -399,6 +401,13 @@ function checkOperations(what: "handler" | "query", operations: unknown): void {
   for (const name of names) {
     checkMemberName(what, name);
     if (typeof operations[name] !== "function") throw invalid(`${what} ${name} is not a function`);
+  }
+}
+
+function checkUnwrapped(operations: object): void {
+  for (const [name, run] of Object.entries(operations)) {
+    if (run === undefined || !isTransaction(run as object)) continue;
+    throw invalid(`an autonomous function takes part in no transaction: unwrap ${name}`);
   }
 }
 

@@ -34,6 +34,13 @@ export interface FunctionOptions {
    */
   readonly whenSplit?: WhenSplit | undefined;
   /**
+   * Whether the function stays outside its callers' transactions, as limiters, counters and audit logs
+   * should. A call to it takes effect at once, is never undone, holds no lock for its caller, and may be
+   * repeated if its caller runs again. Its handlers can send, but cannot call, search or claim.
+   * @default false
+   */
+  readonly autonomous?: boolean | undefined;
+  /**
    * Time limit of one call in milliseconds, including the wait for its turn: 1 … 300,000. Callers
    * can lower it, but not raise it. A synchronous endless loop cannot be interrupted.
    * @default 30,000
@@ -84,6 +91,7 @@ export interface FunctionSettings {
   readonly acks: Acks | undefined;
   readonly strictAcks: boolean;
   readonly whenSplit: WhenSplit;
+  readonly autonomous: boolean;
   readonly deadlineMs: number;
   /**
    * Whether clients may watch the whole state; `undefined` uses the cluster's default
@@ -121,6 +129,7 @@ const rules = {
   acks: acksRule,
   strictAcks: { ...boolean, default: false },
   whenSplit: { ...whenSplitRule, default: "refuse" },
+  autonomous: { ...boolean, default: false },
   deadlineMs: { ...milliseconds(limits.deadlineMsMax), default: limits.deadlineMsDefault },
   watchState: boolean,
   watchReads: undefined,
@@ -143,6 +152,7 @@ export type StatefulOption =
   | "acks"
   | "strictAcks"
   | "whenSplit"
+  | "autonomous"
   | "watchState"
   | "ttlMs"
   | "cache"
@@ -161,6 +171,7 @@ const ofState: readonly (StatefulOption | StatefulPart)[] = [
   "acks",
   "strictAcks",
   "whenSplit",
+  "autonomous",
   "watchState",
   "ttlMs",
   "cache",

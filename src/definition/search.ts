@@ -7,6 +7,7 @@ import type { KeyResult, PageOptions, QueriesOf, QueryManyOptions, QueryName } f
 import type { Holders } from "./unique.ts";
 import type { Words } from "./words.ts";
 import type { IfUntyped } from "./untyped.ts";
+import type { ReadFrom } from "../model/acks.ts";
 
 /** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
 export type IndexValue = string | number | boolean | null;
@@ -251,10 +252,10 @@ type PageInput<Q> = [Q] extends [never]
 type PageItem<M, Q, K extends keyof Q> = [K] extends [never] ? M : KeyResult<Result<Q[K]>>;
 
 /** The arguments of `queryMany` that follow the name of the query `Q`. */
-type QueryManyArguments<Q> =
+type QueryManyArguments<Q, O = QueryManyOptions> =
   [] extends Arguments<Q>
-    ? [input?: Arguments<Q>[number] | undefined, options?: QueryManyOptions]
-    : [input: Arguments<Q>[number], options?: QueryManyOptions];
+    ? [input?: Arguments<Q>[number] | undefined, options?: O]
+    : [input: Arguments<Q>[number], options?: O];
 
 /** The pages of a search in a function with the indexed values `V` and the queries `Q`. */
 export interface Paged<V, Q, I extends boolean = false> {
@@ -331,6 +332,15 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
   ): PendingTotal<GroupValue<IndexedValues<F[N]>[By]>>;
 }
 
+/** What a search or `queryMany` takes inside a function, beside the options of a client's. */
+export interface NestedSearchOptions {
+  /**
+   * With `"primary"` or `"any"`, a handler takes no lock for the read. The primaries answer in any case.
+   * @default locks in a handler
+   */
+  readonly readFrom?: ReadFrom | undefined;
+}
+
 /**
  * Searches that work like a client's, but take a function's definition, need no grant, and cannot
  * be watched. They do not see the changes of the running handler, and wait for no key's lock.
@@ -340,19 +350,19 @@ export interface FunctionSearcher {
   readonly find: <F extends AnyFunction>(
     target: F,
     where: Where<IndexedValues<F>>,
-    options?: FindOptions<IndexedValues<F>>,
+    options?: FindOptions<IndexedValues<F>> & NestedSearchOptions,
   ) => FunctionMatches<IndexedValues<F>, F["queries"]>;
   /** Counts keys and adds up an indexed value. Fails as `client.total` does. */
   readonly total: <F extends AnyFunction, By extends keyof IndexedValues<F> = never>(
     target: F,
-    options?: TotalOptions<IndexedValues<F>, By>,
+    options?: TotalOptions<IndexedValues<F>, By> & NestedSearchOptions,
   ) => Omit<PendingTotal<GroupValue<IndexedValues<F>[By]>>, "watch">;
   /** Runs a query on each of the keys. Fails as `client.queryMany` does. */
   readonly queryMany: <F extends AnyFunction, K extends keyof F["queries"] & string>(
     target: F,
     keys: readonly string[],
     query: K,
-    ...rest: QueryManyArguments<F["queries"][K]>
+    ...rest: QueryManyArguments<F["queries"][K], QueryManyOptions & NestedSearchOptions>
   ) => Promise<Result<F["queries"][K]>[]>;
 }
 

@@ -57,7 +57,7 @@ export interface CallMetadata {
   readonly ageId: string;
   /**
    * The entities whose handlers led to this nested call, outermost first; at most 16. They are
-   * locked, except those that are marked (`runtime/context/call-chain.ts`).
+   * locked, except those that are marked (`runtime/turns/call-chain.ts`).
    */
   readonly chain: readonly EntityName[];
   /** The caller's span as a W3C traceparent; "" for a call without a trace. */
@@ -142,7 +142,7 @@ export function plainMetadataWith(changes: Partial<CallMetadata>): CallMetadata 
 export function metadataOfAsk(
   name: CallName,
   asking: CallMetadata,
-  turn: Pick<CallMetadata, "acks" | "ageTime" | "ageId" | "chain" | "trace">,
+  turn: Pick<CallMetadata, "acks" | "readFrom" | "ageTime" | "ageId" | "chain" | "trace">,
 ): CallMetadata {
   return {
     caller: name.caller,
@@ -154,7 +154,7 @@ export function metadataOfAsk(
     // What a durable call has awaited must not be lost either.
     acks: turn.acks === "durable" ? "durable" : undefined,
     whenSplit: undefined,
-    readFrom: "primary",
+    readFrom: turn.readFrom,
     inSession: asking.inSession,
     ageTime: turn.ageTime,
     ageId: turn.ageId,
@@ -239,7 +239,7 @@ export function whenSplitFor(metadata: CallMetadata, own: WhenSplit): WhenSplit 
   return metadata.principal !== "" && own === "refuse" ? own : whenSplit;
 }
 
-/** Begins the names of the records that last until their send or trigger has ended. Clients may not use it. */
+/** Begins the names of the records that last for a retry of failed work. Clients may not use it. */
 export const lastingMark = "\t";
 
 export function isLastingName(name: string): boolean {

@@ -31,8 +31,6 @@ import { NodeCaller, type NodeCallerOptions } from "../runtime/calls/node-caller
 import { Detours, leadsRequest } from "../runtime/calls/detours.ts";
 import { answering } from "../runtime/operations.ts";
 import { NodeRequests } from "../runtime/calls/node-requests.ts";
-import { sendProbe, serveProbes } from "../runtime/calls/remote-probes.ts";
-import { BackgroundAsks } from "../runtime/outbox/background-asks.ts";
 import { OutboxDelivery } from "../runtime/outbox/outbox-delivery.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
@@ -107,7 +105,6 @@ export class NodeParts {
   readonly minCopies: MinCopies;
   readonly partitions: Partitions;
   readonly running: RunningHandlers;
-  readonly background: BackgroundAsks;
   readonly turnServices: TurnServices;
   readonly turns: Turns;
   readonly attempts: Attempts;
@@ -223,9 +220,7 @@ export class NodeParts {
     this.partitions = this.#makePartitions();
     this.fence = this.#makeFence();
     this.memory = this.#watchMemory();
-    this.attempts = new Attempts(this.links, (call, probe) =>
-      sendProbe({ self: identity.id, requests: this.requests }, call, probe),
-    );
+    this.attempts = new Attempts(this.links);
     const { clusterClock, scheduler: timers, links, attempts, partitions, hooks } = this;
     const { defects } = foundation;
     const { operations } = hooks;
@@ -242,13 +237,9 @@ export class NodeParts {
       operations,
       detours,
     });
-    operations.addAll(
-      serveProbes((sender, id, probe) => this.callsByPeer.get(sender)?.follow(id, probe) ?? null),
-    );
     const later = { turns: () => this.turns, server: () => this.calls };
     const { watches } = foundation;
     this.caller = new NodeCaller({ ...this.#around(), clusterClock, watches, ...later });
-    this.background = this.#makeBackgroundAsks();
     this.turnServices = this.#makeTurnServices();
     this.turns = new Turns(this.turnServices, hooks);
     this.calls = this.#makeCallServer();
@@ -563,17 +554,6 @@ export class NodeParts {
     });
   }
 
-  #makeBackgroundAsks(): BackgroundAsks {
-    return new BackgroundAsks({
-      registry: this.registry,
-      calls: this.caller,
-      timers: this.scheduler,
-      logger: this.foundation.platform.logger,
-      atOnce: this.settings.buggify?.settledMin,
-      clusterNow: this.clusterNow,
-    });
-  }
-
   #makeTurnServices(): TurnServices {
     const { platform } = this.foundation;
     const { partitions, clusterClock, minCopies } = this;
@@ -594,7 +574,7 @@ export class NodeParts {
       calls: this.caller,
       watchedCalls: () => this.hooks.watchedCalls,
       moves: this.running,
-      background: this.background,
+      promote: (turn) => this.hooks.transactor!.promote(turn),
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {
@@ -649,8 +629,6 @@ export class NodeParts {
       events,
       clusterNow,
       timers: this.scheduler,
-      moves: this.running,
-      background: this.background,
       housekeeping: this.housekeeping,
       countServed: (count) => (this.calls.servedCount += count),
       buggify: this.settings.buggify,
@@ -691,7 +669,7 @@ export class NodeParts {
       retryBytesMax: platform.heapBytesMax * sharesWithinKeys.retries,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,
       holdsMerge: (entity) => this.hooks.holdsMerge.some((holds) => holds(entity)),
-      expectsCommits: () => this.turns.hasRootsInLine,
+      expectsCommits: () => this.hooks.transactor?.lines.isEmpty === false,
       isTight: (partition) => this.memory.isTight(partition),
       // A partition is saved whole if it forgets a deletion that the bucket has not seen.
       tightTombstoneMs: 3 * (settings.bucket?.everyMs ?? 0),

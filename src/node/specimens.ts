@@ -16,11 +16,11 @@ import { Branch } from "../features/transactions/branch.ts";
 import { Delivery } from "../features/transactions/decisions.ts";
 import { HeldIntent } from "../features/transactions/intents.ts";
 import { LockedKey, Step } from "../features/transactions/locked-key.ts";
-import { OpenWork } from "../features/transactions/loose-work/open-work.ts";
+import { OpenWork } from "../runtime/context/open-work.ts";
 import { OpenChange } from "../features/transactions/open-changes.ts";
 import { Participant } from "../features/transactions/participant.ts";
 import { RootKeys } from "../features/transactions/root-keys.ts";
-import { TurnCalls } from "../features/transactions/turn-calls.ts";
+import { PartCall, TurnCalls } from "../features/transactions/turn-calls.ts";
 import { Slot } from "../replication/keys/slot.ts";
 import { ForwardedCall } from "../runtime/calls/call-server.ts";
 import { NodeCall } from "../runtime/calls/node-call.ts";
@@ -28,11 +28,6 @@ import { ServedCall } from "../runtime/calls/served-call.ts";
 import { SharedRun, SharingRequest } from "../runtime/calls/shared-runs.ts";
 import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
 import { MadeAsk } from "../runtime/context/ask.ts";
-import { Draws } from "../runtime/context/journal/draws.ts";
-import { MadeStep } from "../runtime/context/journal/journal.ts";
-import { Place as OutcomePlace } from "../runtime/context/journal/outcome-order.ts";
-import { Storage } from "../runtime/context/journal/storage.ts";
-import { TurnRun } from "../runtime/context/journal/turn-journal.ts";
 import { TurnPromise } from "../runtime/context/turn-promise.ts";
 import { BatchRun } from "../runtime/outbox/batch-run.ts";
 import { Answered, Confirmations } from "../runtime/outbox/confirmations.ts";
@@ -45,8 +40,7 @@ import { Entry, KeyWork } from "../runtime/scheduler/work-queue.ts";
 import { Place as BacklogPlace, CallerLine } from "../runtime/turns/backlog.ts";
 import { EntityAddress } from "../runtime/turns/entity-address.ts";
 import { EntityQueue, Line } from "../runtime/turns/entity-queue.ts";
-import { KeyWait, WaitLock } from "../runtime/turns/key-waits.ts";
-import { TransactionQueue } from "../runtime/turns/transaction-queues.ts";
+import { RootLine } from "../features/transactions/root-lines.ts";
 import { Turn, TurnExtras } from "../runtime/turns/turn.ts";
 import { StateCommit } from "../state/commit.ts";
 import { CausalVector } from "../state/crdt/causal-vector.ts";
@@ -79,6 +73,9 @@ import { LazyChildren } from "../state/encoding/node-bytes.ts";
 import { Entity } from "../state/entity.ts";
 import { CallerRecords } from "../state/envelope/caller-records.ts";
 import { Outbox } from "../state/envelope/outbox.ts";
+import { Reach } from "../features/transactions/reach.ts";
+import { CallNames } from "../runtime/context/call-id.ts";
+import { OpenCalls } from "../runtime/turns/open-calls.ts";
 
 /** The classes that calls use, and of which an idle node may have no instance. */
 const transient = [
@@ -97,12 +94,7 @@ const transient = [
   OpenWork,
   OpenChange,
   TurnPromise,
-  Draws,
   MadeAsk,
-  MadeStep,
-  Storage,
-  TurnRun,
-  OutcomePlace,
   Slot,
   ForwardedCall,
   NodeCall,
@@ -125,9 +117,11 @@ const transient = [
   EntityAddress,
   EntityQueue,
   Line,
-  KeyWait,
-  WaitLock,
-  TransactionQueue,
+  RootLine,
+  OpenCalls,
+  CallNames,
+  PartCall,
+  Reach,
   Turn,
   TurnExtras,
   StateCommit,

@@ -20,7 +20,6 @@ import type { Defects } from "./diagnostics/defects.ts";
 import type { NodeDisk } from "./disk/node-disk.ts";
 import type { CodeSwitch } from "./registry/next-code.ts";
 import type { HookLists, Hooks } from "./hooks.ts";
-import type { BackgroundAsks } from "./outbox/background-asks.ts";
 import type { OutboxDelivery } from "./outbox/outbox-delivery.ts";
 import type { Operations } from "./operations.ts";
 import type { DormantKeys } from "./partitions/dormant-keys.ts";
@@ -108,7 +107,6 @@ export interface Runtime extends TurnServices {
     | "discard"
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain">;
-  readonly background: Pick<BackgroundAsks, "hasRecords" | "changed" | "end">;
   /** The sends that this node has yet to deliver. */
   readonly outbox: Pick<OutboxDelivery, "heapBytes" | "unanswered">;
   readonly memory: Pick<MemoryPressureMonitor, "fullOwner" | "isTight" | "level" | "keptShare">;
@@ -128,7 +126,7 @@ export interface Runtime extends TurnServices {
    */
   readonly ownToken: string;
   readonly operations: Pick<Operations, "get" | "isForClients" | "authorize">;
-  readonly hooks: Pick<HookLists, "tellNode" | "workBefore" | "prepareCode">;
+  readonly hooks: Pick<HookLists, "tellNode" | "workBefore" | "prepareCode" | "of" | "admit">;
   readonly routes: Pick<Routes, "primaryOf" | "ownersOf" | "partitionCount" | "epoch">;
   readonly cluster: Pick<ClusterDriver, "members" | "unheard" | "loopDelaysMs">;
   /** Whether this node has created or found its cluster. */

@@ -7,7 +7,6 @@ import { assert } from "../model/assert.ts";
 import type { ErrorCode, LatticeError } from "../model/error.ts";
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, NodeId, PartitionId } from "../model/ids.ts";
-import type { StateCommit } from "../state/commit.ts";
 import type { Entity } from "../state/entity.ts";
 import type { Message } from "../wire/messages.ts";
 import type { ConnectedClient } from "./clients/connected-client.ts";
@@ -17,10 +16,11 @@ import type { Keeper } from "./keeper.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
 import type { CodeSwitch, NextCode, Preparation } from "./registry/next-code.ts";
 import type { RegisteredFunction } from "./registry/registry.ts";
-import type { EntityAddress, OpenEntity } from "./turns/entity-address.ts";
-import type { Calls, Store, TurnOutcome } from "./turns/ports.ts";
+import type { EntityAddress } from "./turns/entity-address.ts";
+import type { Calls, TurnOutcome } from "./turns/ports.ts";
 import type { OwnCall } from "./turns/turn-request.ts";
 import type { Turn } from "./turns/turn.ts";
+import type { Transactor } from "./turns/transactor.ts";
 
 export interface Hooks extends Partial<Callbacks> {
   /**
@@ -46,21 +46,6 @@ export interface Hooks extends Partial<Callbacks> {
   readonly transactor?: Transactor;
   /** Makes the nested calls of watched queries. Only one feature may have this hook. */
   readonly watchedCalls?: Calls;
-}
-
-export interface Transactor {
-  /** Whether `admits` must see every query, because a key is about to commit a transaction. */
-  readonly holdsQueries: boolean;
-  /**
-   * Sees the turns that begin a transaction, and those on a key with a ledger. Returns false if it
-   * has made the turn wait.
-   * @throws LatticeError that the turn fails with
-   */
-  admits(turn: Turn, open: OpenEntity): boolean;
-  /** Sees the commits of a plain handler that has used `ctx.transact`, just before they are made. */
-  committing(commits: readonly StateCommit[]): void;
-  /** The store of turns that are called within a transaction. It keeps their commits back. */
-  readonly store: Store;
 }
 
 /** The hooks that are chosen for each function. */

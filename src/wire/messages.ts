@@ -287,13 +287,6 @@ export interface ReplyMessage {
 }
 
 export const replyFlags = { degraded: 1, fromDedupe: 2, seen: 4, synced: 8 } as const;
-/** A reply flag that only nodes see: the nested call has changed nothing. */
-export const unchangedFlag = 16;
-/** A flag of such a reply, or of a failure's `progress`: the nested call has read `ctx.callId`. */
-export const readIdFlag = 32;
-
-/** How far a nested call got before it failed: its handler has begun, and it has changed other keys. */
-export const failureFlags = { hasRun: 2, hadEffects: 4 } as const;
 
 /**
  * An error code, or one of two codes that the calling library handles itself. Both mean that the
@@ -308,8 +301,6 @@ export interface FailureMessage {
   readonly code: FailureCode;
   readonly message: string;
   readonly indeterminate: boolean;
-  /** The `failureFlags` of a nested call, if it has any. They are sent from version 15 on. */
-  readonly progress?: number;
   readonly retryAfterMs: number;
   readonly node: NodeId;
   /**

@@ -77,7 +77,6 @@ export class TurnStage {
           );
           return {
             cancel: (error) => this.cancelledAsks.push(error),
-            follow: (probe) => this.#asked.get(request)?.follow?.(probe) ?? null,
           };
         },
       },

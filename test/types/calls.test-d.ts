@@ -134,9 +134,8 @@ export const others = defineFunction({
       await ctx.compute<number>(new URL("file:///a.js"), left, { timeoutMs: 5 });
       // @ts-expect-error an ask is made again by the root of its chain, with no key of its own
       ctx.get(account, key).with({ idempotencyKey: "a" });
-      // @ts-expect-error the primary answers turns
       ctx.get(account, key).with({ readFrom: "any" });
-      // @ts-expect-error and gives them the bare value
+      // @ts-expect-error an ask gives the bare value
       ctx.get(account, key).with({ reply: "full" });
       // @ts-expect-error a send has no options
       ctx.send(account, key).with({ timeoutMs: 5 });

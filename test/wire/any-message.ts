@@ -333,7 +333,7 @@ const fields: Fields = {
       call: text,
       data: bytes,
     },
-    { reason: text, progress: fc.constantFrom(2, 4, 6) },
+    { reason: text },
   ),
   cancel: plain({ id: count }),
   inspect: plain({ id: count, round: count }),

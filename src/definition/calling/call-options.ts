@@ -80,7 +80,14 @@ export interface CallOptions {
 }
 
 /** The options of calls that a handler or query makes through `ctx.get`. */
-export type AskOptions = Pick<CallOptions, "timeoutMs" | "signal">;
+export interface AskOptions extends Pick<CallOptions, "timeoutMs" | "signal"> {
+  /**
+   * Where queries run, as for a client. In a handler, `"primary"` and `"any"` also mean that the key is
+   * not locked, so that the query does not see the changes of the handler's own transaction.
+   * @default under a lock in a handler, and otherwise "primary"
+   */
+  readonly readFrom?: ReadFrom | undefined;
+}
 
 export const idempotencyKeyLengthMax = 256;
 export const noCallOptions: CallOptions = Object.freeze({});
@@ -90,17 +97,18 @@ const readFroms: readonly unknown[] = ["primary", "any", "linearizable", 2, 3, 4
 const askRules = {
   timeoutMs: milliseconds(clientLimits.deadlineMsMax),
   signal: { wanted: "an AbortSignal", accepts: isSignal },
+  readFrom: {
+    wanted: '"primary", "any", "linearizable" or 2 … 7',
+    accepts: (value: unknown) => readFroms.includes(value),
+    got: shownForNumber,
+  },
 };
 /** The validation rule for each call option. */
 export const callRules = {
   timeoutMs: askRules.timeoutMs,
   acks: acksRule,
   whenSplit: whenSplitRule,
-  readFrom: {
-    wanted: '"primary", "any", "linearizable" or 2 … 7',
-    accepts: (value: unknown) => readFroms.includes(value),
-    got: shownForNumber,
-  },
+  readFrom: askRules.readFrom,
   signal: askRules.signal,
   idempotencyKey: { wanted: "a string of 1 … 256 characters", accepts: isIdempotencyKey },
   ordered: boolean,

@@ -12,7 +12,7 @@ import { limits } from "../../model/limits.ts";
 import { checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import { ask } from "../../runtime/context/ask.ts";
-import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
+import { checkEnd, reaching, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -39,7 +39,7 @@ export function eventMembers(
       (turn) =>
       (source: AnyFunction, key: string, ...extra: unknown[]) => {
         checkEnd("follow", key, extra, "name the event and its handler in `follows`");
-        return follow(writing(turn, "follow"), services, nameOf(source, key));
+        return follow(reaching(writing(turn, "follow"), "follow"), services, nameOf(source, key));
       },
     unfollow: (turn) => (source: AnyFunction, key: string) =>
       unfollow(writing(turn, "unfollow"), services, nameOf(source, key)),
@@ -91,9 +91,8 @@ function checked(schema: StandardSchema, type: string, data: unknown): unknown {
 }
 
 /**
- * Subscribes to a source's events. The source is notified twice: by a direct call, which the
- * handler can await, and by an outbox message, which is committed with the handler's changes and so
- * survives a crash.
+ * Subscribes to a source's events. The source is notified twice: by a call, so that it has the
+ * subscription when the handler ends, and by a send, which stays in order with an earlier `ctx.unfollow`.
  */
 function follow(turn: Turn, services: EventServices, source: EntityName): Promise<void> {
   const { registry } = services;

@@ -62,7 +62,9 @@ export function expiryInTurns(services: Runtime, isAwaited: (name: EntityName) =
 function lockedSince({ part, operation, name }: Turn, { turns }: Runtime): number {
   if (part?.isRoot === false) return part.lock?.grantedAt ?? Infinity;
   // Only the stand-in of `ctx.transact` can write a key that is locked.
-  return operation.isQuery ? Infinity : (turns.locks.exclusiveOn(name)?.grantedAt ?? Infinity);
+  return operation.isQuery
+    ? Infinity
+    : (turns.queues.get(name)?.exclusiveLock?.grantedAt ?? Infinity);
 }
 
 /**
@@ -115,9 +117,6 @@ function onExpireBefore(turn: Turn, entity: Entity): Admission | undefined {
 
 function expiryFailed(turn: Turn, outcome: TurnOutcome): LatticeError {
   const why = `the key has expired, and its onExpire, which comes first, has failed`;
-  // The callers must let go of their keys, because `onExpire` may need one of them.
-  if (turn.isNested && outcome.type === "failed" && outcome.error.code === "aborted")
-    return turnError(turn, "aborted", `${why}; ${nothing}, try again`, { cause: outcome.error });
   return turnError(turn, "unavailable", `${why}; ${nothing}, try again`, {
     retryAfterMs: overloadRetryMs,
     ...(outcome.type === "failed" ? { cause: outcome.error } : {}),

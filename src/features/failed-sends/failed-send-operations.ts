@@ -24,8 +24,8 @@ export const discardOperation = "(discard)";
 export const discardPendingOperation = "(discard-pending)";
 
 /** Moves a refused send back into the outbox. */
-export function redeliver(draft: Draft, turn: Turn, id: unknown, services: TurnServices): void {
-  resend(draft, draft.outbox.getFailed(failedSend(draft, turn, id))!, services);
+export function redeliver(draft: Draft, turn: Turn, id: unknown): void {
+  resend(draft, draft.outbox.getFailed(failedSend(draft, turn, id))!);
 }
 
 /** Deletes a refused or pending send. An attempt that is under way may still take effect. */

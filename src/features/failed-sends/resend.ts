@@ -3,29 +3,38 @@
  * target which failed work it continues (`runtime/context/work.ts`).
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
-import { aliasOf, aliasRecord } from "../../runtime/context/work.ts";
+import { recordAlias, workUnder } from "../../runtime/context/work.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
+import { type TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { SendId, SendRequest } from "../../state/envelope/send.ts";
+import { originOf } from "../../runtime/context/call-id.ts";
+import type { Value } from "../../model/value.ts";
 
-/** The operation that announces a retry. Its input is the caller id and the number of the failed send. */
+/** The operation that announces a retry. */
 export const announceOperation = "(retries)";
 
-type Failed = SendId & SendRequest;
+type Failed = SendId & SendRequest & { readonly failedAt?: number };
+
+/** Names the failed send. Its principal is given if the retry is to keep its `ctx.callId`. */
+type Announcement = readonly [caller: string, number: number, principal?: string | null];
 
 /** Returns the sends that a retry takes, the last of which is the call itself. */
-export function sendsOfRetry(draft: Draft, failed: Failed, services: TurnServices): SendRequest[] {
-  const { functionName, key, writer, number } = failed;
-  if (services.registry.isStateless(functionName)) return [failed];
-  const input = encodeValue([outboxCaller(draft.entity.name, writer), number]).slice();
+export function sendsOfRetry(draft: Draft, failed: Failed): SendRequest[] {
+  const { functionName, key, writer, number, principal = "" } = failed;
+  const isRefusal = failed.failedAt === undefined;
+  const announcement: Announcement = [
+    outboxCaller(draft.entity.name, writer),
+    number,
+    isRefusal ? null : principal,
+  ];
+  const input = encodeValue(announcement as Value).slice();
   return [{ functionName, key, operation: announceOperation, input }, failed];
 }
 
-export function resend(draft: Draft, failed: Failed, services: TurnServices): void {
-  for (const announcement of sendsOfRetry(draft, failed, services).slice(0, -1))
-    draft.send(announcement);
+export function resend(draft: Draft, failed: Failed): void {
+  for (const announcement of sendsOfRetry(draft, failed).slice(0, -1)) draft.send(announcement);
   draft.resendFailed(failed);
 }
 
@@ -33,11 +42,15 @@ export function resend(draft: Draft, failed: Failed, services: TurnServices): vo
 export function announce(services: TurnServices): TurnOperation {
   return draftOperation(
     services.registry,
-    (draft, { request: { input, metadata } }) => {
-      const [caller, number] = services.values.decode(input) as readonly [string, number];
-      const work = aliasOf({ caller, number }, draft.entity);
+    (draft, { request: { address, input, metadata } }) => {
+      const [caller, number, principal] = services.values.decode(input) as unknown as Announcement;
+      const work = workUnder({ caller, number }, draft.entity);
+      const keepsId = typeof principal === "string";
+      const origin = keepsId ? (work.origin ?? originOf(principal, { caller, number })) : undefined;
       const next = { caller: metadata.caller, number: metadata.number + 1 };
-      if (work !== undefined) draft.recordNote(aliasRecord(next, work, clusterMs(services)));
+      recordAlias(draft, services, next, { ...work, origin });
+      // The record of this send would otherwise keep the key of a function without state alive.
+      if (services.registry.isStateless(address.functionName)) draft.delete();
     },
     { isUpkeep: true },
   );

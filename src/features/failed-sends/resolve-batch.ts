@@ -44,7 +44,7 @@ export function resolveBatch(services: TurnServices): TurnOperation {
   );
 }
 
-function resolveOldest(draft: Draft, request: BatchRequest, services: TurnServices): BatchResult {
+function resolveOldest(draft: Draft, request: BatchRequest): BatchResult {
   const { name, outbox, hybridTime } = draft.entity;
   const { filter } = request;
   const until = request.until ?? hybridTime;
@@ -56,10 +56,10 @@ function resolveOldest(draft: Draft, request: BatchRequest, services: TurnServic
   if (isDiscard && !filter) acknowledgeLosses(draft);
   for (const send of eachFailed(outbox, bySendingOrder)) {
     if (!isWanted(send)) continue;
-    const fits = isDiscard ? ids.length < batchMax : admit(sendsOfRetry(draft, send, services));
+    const fits = isDiscard ? ids.length < batchMax : admit(sendsOfRetry(draft, send));
     if (!fits) return { ids, until, hasMore: true };
     if (isDiscard) draft.discardFailed(send);
-    else resend(draft, send, services);
+    else resend(draft, send);
     ids.push(sendIdText(send));
   }
   return { ids, until, hasMore: false };

@@ -5,7 +5,7 @@ import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { jobRememberedMs, type Job } from "../../model/job.ts";
 import { pause } from "../../platform/pause.ts";
-import { idOf } from "../../runtime/context/call-id.ts";
+import { idOf } from "../../runtime/context/id-of.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { deleteOperation } from "../../runtime/operations.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";

@@ -12,7 +12,7 @@ import { hash53 } from "../../codec/hash53.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Job } from "../../model/job.ts";
-import { idOf } from "../../runtime/context/call-id.ts";
+import { idOf } from "../../runtime/context/id-of.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import { keptBetweenSteps, ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";

@@ -99,11 +99,10 @@ export async function settleSends(
     });
     if (!hasBacklog(entity)) continue;
     // An event in a feed has no number that its target could be asked about. But calls arrive in
-    // order, so it cannot have overtaken the last send. A target without state remembers none.
+    // order, so it cannot have overtaken the last send.
     const lastFates = new Map(asked.map((entry) => [targetOf(entry), arrivals.get(entry)]));
     const isDue = (call: SendRequest): boolean =>
-      isUndone(name, call) ||
-      (lastFates.get(targetOf(call)) === "due" && !runtime.registry.isStateless(call.functionName));
+      isUndone(name, call) || lastFates.get(targetOf(call)) === "due";
     const choices = { isDue, takes: (call: SendRequest) => reserve([call]) };
     await staged.changeInSteps(name, (draft) => {
       const { calls, isDone } = withdrawBacklog(draft, runtime, choices);

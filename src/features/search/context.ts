@@ -4,22 +4,26 @@
  */
 import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { searcherOf } from "../../client/searcher.ts";
-import { invalid } from "../../definition/checks/options.ts";
+import { invalid, isRecord } from "../../definition/checks/options.ts";
 import { isFunctionDefinition } from "../../definition/function-definition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { FunctionSearcher, LeftOut, SearchInput } from "../../definition/search.ts";
 import { limits } from "../../model/limits.ts";
-import { passOnFailure, tooDeep } from "../../runtime/context/ask.ts";
-import { chainFrom, readable } from "../../runtime/context/call-chain.ts";
+import { passOnFailure } from "../../runtime/context/ask.ts";
+import { chainFrom, readable, tooDeep } from "../../runtime/turns/call-chain.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Requester } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { locksKeys, pageLocked, queryManyLocked } from "./in-transactions.ts";
+import { queryManyLocked, searchLocked } from "./in-transactions.ts";
 import type { OwnSearches, Searching } from "./own-searches.ts";
 import { CursorError } from "./pages/cursor.ts";
 import { noteSearched } from "./sessions.ts";
+import { mergeAskOptions, type AskOptions } from "../../definition/calling/call-options.ts";
+import { locksRead } from "../../runtime/context/locking.ts";
+import { reaching } from "../../runtime/context/member-checks.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 
 type Verb = keyof FunctionSearcher;
 type Method = (target: unknown, ...rest: unknown[]) => unknown;
@@ -37,7 +41,7 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       failureIn(turn, error),
     );
   const callOf =
-    (turn: Turn): HandleCallee["call"] =>
+    (turn: Turn, readFrom: AskOptions["readFrom"]): HandleCallee["call"] =>
     (call) => {
       turn.checkActive();
       const chain = chainFrom(turn).map(readable);
@@ -51,25 +55,29 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
         : outside;
       const search = (some: HandleCall) =>
         searchDiscreetly(own, some, { requester, deadlineAt, signal });
-      if (turn.part === undefined) return search(call);
-      if (locksKeys(call, runtime)) return pageLocked(turn, runtime, call, search);
-      if ((call.input as SearchInput).type !== "queryMany")
-        turn.part.calls.searched(call.functionName);
-      return search(call);
+      const target = runtime.registry.find(call.functionName);
+      const isOfKeys = (call.input as SearchInput).type === "queryMany";
+      if (isOfKeys || !locksRead(turn, runtime, target, readFrom)) return search(call);
+      return searchLocked(turn, runtime, call, search);
     };
   const lazy = (verb: Verb) => (turn: Turn) =>
-    methodOf(runtime, verb, (call) => promised(turn, verb, () => callOf(turn)(call)));
+    methodOf(runtime, verb, (readFrom) => {
+      const search = callOf(reaching(turn, verb), readFrom);
+      return (call) => promised(turn, verb, () => search(call));
+    });
   return {
     find: lazy("find"),
     total: lazy("total"),
     queryMany:
       (turn): Method =>
-      (...given) =>
-        promised(turn, "queryMany", () => {
-          const read = methodOf(runtime, "queryMany", callOf(turn));
-          return turn.part === undefined
-            ? read(...given)
-            : queryManyLocked(turn, runtime, read, given);
+      (target, ...rest) =>
+        promised(reaching(turn, "queryMany"), "queryMany", () => {
+          const read = methodOf(runtime, "queryMany", () => callOf(turn, "primary"));
+          const of = definitionOf(runtime, "queryMany", target);
+          turn.checkActive();
+          return locksRead(turn, runtime, of, splitOptions("queryMany", rest).readFrom)
+            ? queryManyLocked(turn, runtime, read, [target, ...rest])
+            : read(target, ...rest);
         }),
   };
 }
@@ -106,20 +114,46 @@ export function stepSearcher(
     return searchDiscreetly(own, search, { requester, deadlineAt: Infinity, signal: abort.signal });
   };
   return {
-    find: methodOf(runtime, "find", call),
-    total: methodOf(runtime, "total", call),
-    queryMany: methodOf(runtime, "queryMany", call),
+    find: methodOf(runtime, "find", () => call),
+    total: methodOf(runtime, "total", () => call),
+    queryMany: methodOf(runtime, "queryMany", () => call),
   } as FunctionSearcher;
 }
 
-/** Returns a client's method, changed to take a function's definition in place of its name. */
-function methodOf({ registry }: Runtime, verb: Verb, call: HandleCallee["call"]): Method {
-  return (target, ...rest) => {
-    if (!isFunctionDefinition(target))
-      throw invalid(verb, "inside a function it takes a definition, not a name");
-    const searcher = searcherOf({ call, watch }) as unknown as Record<Verb, Method>;
-    return searcher[verb](registry.nameOf(target), ...rest);
+/** Returns a client's method, changed to take a function's definition in place of its name, and `readFrom`. */
+function methodOf(
+  runtime: Runtime,
+  verb: Verb,
+  callWith: (readFrom: AskOptions["readFrom"]) => HandleCallee["call"],
+): Method {
+  return (target, ...given) => {
+    const { name } = definitionOf(runtime, verb, target);
+    const { readFrom, rest } = splitOptions(verb, given);
+    const searcher = searcherOf({ call: callWith(readFrom), watch }) as unknown as Record<
+      Verb,
+      Method
+    >;
+    return searcher[verb](name, ...rest);
   };
+}
+
+function definitionOf({ registry }: Runtime, verb: Verb, target: unknown): RegisteredFunction {
+  if (isFunctionDefinition(target)) return registry.find(registry.nameOf(target));
+  throw invalid(verb, "inside a function it takes a definition, not a name");
+}
+
+/** Where the options of each verb are, among the arguments after the function. */
+const optionsAt = { find: 1, total: 0, queryMany: 3 };
+
+/** Takes `readFrom` out of a verb's options. A search always reads the primaries, so it only decides about locks. */
+function splitOptions(
+  verb: Verb,
+  given: readonly unknown[],
+): Pick<AskOptions, "readFrom"> & { readonly rest: readonly unknown[] } {
+  const options = given[optionsAt[verb]];
+  if (!isRecord(options) || !("readFrom" in options)) return { rest: given };
+  const { readFrom, ...others } = options as AskOptions;
+  return { ...mergeAskOptions({}, { readFrom }), rest: given.with(optionsAt[verb], others) };
 }
 
 function watch(): never {

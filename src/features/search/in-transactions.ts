@@ -1,4 +1,4 @@
-/** The searches of a turn within a transaction, which lock the keys that they query. */
+/** The searches of a turn within a transaction, which lock the guard of their function and the keys that they query. */
 import type { HandleCall } from "../../definition/calling/handle.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import type { Page, SearchInput } from "../../definition/search.ts";
@@ -7,6 +7,7 @@ import { ask } from "../../runtime/context/ask.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { runsQuery } from "./pages/pages.ts";
+import { usualSearchOptions } from "../../definition/calling/call-options.ts";
 
 /** How often a page is searched for. After that it may be short, as any page may. */
 const searchesMax = 100;
@@ -34,18 +35,33 @@ export async function queryManyLocked(
   );
 }
 
-/** Whether a search is a page whose keys can be locked. */
-export function locksKeys({ functionName, input }: HandleCall, { registry }: Runtime): boolean {
-  const search = input as SearchInput;
-  if (search.type !== "page" || !runsQuery(search)) return false;
-  return registry.find(functionName).settings.whenSplit === "refuse";
+/** Runs a search under its function's guard. A transaction that only reads can change nothing that a guard protects. */
+export async function searchLocked(
+  turn: Turn,
+  runtime: Runtime,
+  call: HandleCall,
+  search: (call: HandleCall) => Promise<unknown>,
+): Promise<unknown> {
+  const { part, operation, deadlineAt } = turn;
+  if (!(part!.isRoot && operation.isQuery)) {
+    const remainingMs = deadlineAt - runtime.platform.clock.now();
+    const { timeoutMs = remainingMs, signal } =
+      call.options === usualSearchOptions ? {} : call.options;
+    await part!.calls.guard(call.functionName, {
+      timeoutMs: Math.min(timeoutMs, remainingMs),
+      signal,
+    });
+  }
+  const input = call.input as SearchInput;
+  const hasQuery = input.type === "page" && runsQuery(input);
+  return hasQuery ? pageLocked(turn, runtime, call, search) : search(call);
 }
 
 /**
  * Reads a page as outside a transaction, and then runs its query again under each key's lock. The
  * first result stands for a key that cannot be locked.
  */
-export async function pageLocked(
+async function pageLocked(
   turn: Turn,
   runtime: Runtime,
   first: HandleCall,
@@ -85,7 +101,7 @@ async function readAgain(
   const { query: operation, input } = read as { readonly query: string; readonly input?: unknown };
   let skipped: "gone" | "unlocked" | undefined;
   const ofPage = { where, skipped: (why: typeof skipped) => void (skipped = why) };
-  const { timeoutMs, signal } = options;
+  const { timeoutMs, signal } = options === usualSearchOptions ? {} : options;
   const call = { functionName, key: item.key, operation, input, options: { timeoutMs, signal } };
   const result = await ask(turn, runtime, { ...call, mayRead: "chain", ofPage });
   if (skipped !== undefined) return skipped === "gone" ? undefined : item;

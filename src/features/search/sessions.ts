@@ -44,5 +44,5 @@ export function positionsOf(runtime: Runtime, partitions: readonly PartitionId[]
 export function noteSearched(turn: Turn, seen: readonly SeenPosition[]): void {
   if (seen.length === 0) return;
   const labelled = [labelFor(seen[0]!.partition, "searched"), ...seen];
-  turn.noteSeen(labelled, Math.max(turn.seenByAsks.length, searchedPositionsMax));
+  turn.noteSeen(labelled, Math.max((turn.seen?.positions ?? []).length, searchedPositionsMax));
 }

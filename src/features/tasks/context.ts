@@ -180,12 +180,8 @@ function checkStart(registered: RegisteredFunction, { name, options }: StartRequ
   throw new LatticeError("not_found", `ctx.start: ${what}${didYouMean(options.onEnd, handlers)}`);
 }
 
-function retryTask(
-  { clusterNow, platform }: Runtime,
-  turn: Turn,
-  id: string,
-  options: unknown,
-): boolean {
+function retryTask(runtime: Runtime, turn: Turn, id: string, options: unknown): boolean {
+  const { clusterNow, platform } = runtime;
   checkName(id, "the id of a task");
   if (!isRecord(options)) throw tooManyArguments("ctx.retryTask", "pass id, { force }");
   checkKnownNames("ctx.retryTask", "option", Object.keys(options), ["force"]);
@@ -195,7 +191,7 @@ function retryTask(
   const reservedBytes = addedBytes.get(turn) ?? 0;
   const { retryCount, failedAt } = task;
   const delayMs = retryCount > 0 ? equalJitterMs(retryBackOff, retryCount - 1, platform.random) : 0;
-  const resolution = retry(turn.draft!, task, {
+  const resolution = retry(runtime, turn.draft!, task, {
     force: options["force"] === true,
     now: clusterNow(),
     reservedBytes,

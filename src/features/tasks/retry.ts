@@ -2,8 +2,13 @@
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { intervention } from "../../runtime/calls/interventions.ts";
-import { aliasRecord, nameOfTrigger, aliasOf } from "../../runtime/context/work.ts";
-import type { WorkName } from "../../runtime/context/work-name.ts";
+import {
+  nameOfTrigger,
+  recordAlias,
+  workUnder,
+  type Work,
+  type WorkName,
+} from "../../runtime/context/work.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -11,7 +16,7 @@ import type { Draft } from "../../state/draft.ts";
 import { FailedTasks, packRecords, recordsOf, type FailedTask } from "./failed-tasks.ts";
 import { countOutcomes, skipWarning } from "./failure-trace.ts";
 import { keptError, type KeptError } from "./handler-errors.ts";
-import { identityOfCall, identityOfEnd } from "./identities.ts";
+import { identityOfEnd } from "./identities.ts";
 import {
   decoded,
   hasRoom,
@@ -45,10 +50,10 @@ export function failedTaskOperations(runtime: Runtime): Record<string, TurnOpera
     );
   return {
     [retryTaskOperation]: operation((draft, task) =>
-      retry(draft, task, { force: false, now: runtime.clusterNow() }),
+      retry(runtime, draft, task, { force: false, now: runtime.clusterNow() }),
     ),
     [forceRetryTaskOperation]: operation((draft, task) =>
-      retry(draft, task, { force: true, now: runtime.clusterNow() }),
+      retry(runtime, draft, task, { force: true, now: runtime.clusterNow() }),
     ),
     [discardTaskOperation]: operation((draft, task) => {
       new FailedTasks(draft.failedTaskRecords).remove(task);
@@ -74,7 +79,7 @@ export function changeableFailedTasks(turn: Turn): FailedTasks {
  *   task a failed one
  */
 export function retire(
-  { clusterNow, background }: Runtime,
+  { clusterNow }: Runtime,
   draft: Draft,
   task: StoredTask,
   ofOnEnd?: KeptError | "handled",
@@ -101,46 +106,24 @@ export function retire(
     const isSuperseded = hasTwin || task.get("superseded") === true;
     new FailedTasks(draft.failedTaskRecords).add(failed, isSuperseded, clusterNow());
   }
-  if (reason === undefined) endFailedCalls(background, draft, task);
-  // An `onEnd` that has failed runs again if its task is retried.
-  if (ofOnEnd === undefined && background.hasRecords)
-    background.end(draft.entity.name, workOfEnd(draft, task));
   task.remove();
 }
 
 /**
  * Whether the commit that ends a task may also remove it, because nothing has to follow. A failure
- * is counted once it is committed, and so is the end of a failed call's asks (`endFailedCalls`).
+ * is counted once it is committed.
  */
 export function mayRetireAtOnce(task: StoredTask): boolean {
-  if (task.start.onEnd !== "" || task.get("end")?.state !== "done") return false;
-  const steps = [...task.list("step").values()];
-  return !steps.some(({ kind = "call", state }) => kind === "call" && state === "failed");
+  return task.start.onEnd === "" && task.get("end")?.state === "done";
 }
 
 function nameOfEnd({ entity }: Draft, task: Pick<StoredTask, "token" | "start">): WorkName {
   return nameOfTrigger(entity.name, { identity: identityOfEnd(task) });
 }
 
-function workOfEnd(draft: Draft, task: StoredTask): WorkName {
-  const own = nameOfEnd(draft, task);
-  return aliasOf(own, draft.entity) ?? own;
-}
-
-/** The handler of a failed `task.call` runs again if its task is retried, so its asks end only with the task. */
-function endFailedCalls(
-  background: Runtime["background"],
-  { entity }: Draft,
-  task: StoredTask,
-): void {
-  if (!background.hasRecords) return;
-  for (const [name, step] of task.list("step")) {
-    if (isOutcome(step) && step.state === "failed")
-      background.end(
-        entity.name,
-        nameOfTrigger(entity.name, { identity: identityOfCall(task.token, name) }),
-      );
-  }
+function workOfEnd(draft: Draft, task: StoredTask): Work {
+  const work = workUnder(nameOfEnd(draft, task), draft.entity);
+  return { ...work, origin: work.origin ?? identityOfEnd(task) };
 }
 
 function reasonToKeep(
@@ -207,6 +190,7 @@ interface RetryOptions {
 
 /** Makes a failed task pending again. It keeps its token, and so its idempotency keys. */
 export function retry(
+  services: Runtime,
   draft: Draft,
   failed: FailedTask,
   { force, now, reservedBytes = 0, notBefore = now }: RetryOptions,
@@ -232,7 +216,7 @@ export function retry(
     task.set("obstacle", undefined);
     const start = { ...task.start, retryCount: failed.retryCount + 1 };
     const next = nameOfEnd(draft, { token: task.token, start });
-    draft.recordNote(aliasRecord(next, workOfEnd(draft, task), now));
+    recordAlias(draft, services, next, workOfEnd(draft, task));
     task.set("start", start);
   }
   return "done";

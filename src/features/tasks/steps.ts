@@ -14,7 +14,7 @@ import { splitEntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Logger } from "../../platform/platform.ts";
-import { idOf } from "../../runtime/context/call-id.ts";
+import { idOf } from "../../runtime/context/id-of.ts";
 import { checkRefusalCode } from "../../runtime/context/member-checks.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";

@@ -54,8 +54,6 @@ export interface TimerDeliveryOptions {
   refused(task: TimerTask, error: LatticeError): void;
   /** Called after each run that has succeeded, or has failed by the timer's own fault. */
   ran?(task: TimerTask, error: LatticeError | undefined): void;
-  /** Called for a timer that is no longer listed, although an unfinished run may have changed other keys. */
-  abandoned?(task: TimerTask): void;
 }
 
 /** How many timers a node may be firing concurrently, not counting those that have stalled. */
@@ -157,7 +155,6 @@ export class TimerDelivery {
     if (before !== undefined && !isWaiting) this.#forget(before);
     const pending = isWaiting ? before : new Pending(all, timer);
     if (!isWaiting) this.#count += 1;
-    if (isWaiting) this.#reportIfHalfDone(pending);
     pending.timer = timer;
     pending.attempts = 0;
     pending.isReady = false;
@@ -172,18 +169,12 @@ export class TimerDelivery {
     return pending;
   }
 
-  #reportIfHalfDone(pending: Pending): void {
-    if (pending.setbacks?.isHalfDone === true && !pending.isOver && !pending.isRefused)
-      this.#options.abandoned?.(pending);
-  }
-
   #forgetUntold(all: EntityTimers, round: number): void {
     for (const pending of all.pending.values()) if (pending.toldIn !== round) this.#forget(pending);
   }
 
   #forget(pending: Pending): void {
     pending.isGone = true;
-    if (!pending.isFiring) this.#reportIfHalfDone(pending);
     pending.all.pending.delete(pending.timer.id);
     this.#options.scheduler.cancel(pending);
     this.#count -= 1;
@@ -234,8 +225,7 @@ export class TimerDelivery {
       return;
     }
     const setbacks = (pending.setbacks ??= new Setbacks());
-    setbacks.isHalfDone ||= error.indeterminate && error.code !== "indeterminate";
-    if (pending.isGone) return this.#reportIfHalfDone(pending);
+    if (pending.isGone) return;
     if (pending.isRefused) this.#retry(pending, error, true);
     else if (isFinal(error)) this.#refuse(pending, error);
     else if (error.code === "aborted" && setbacks.countCycle() >= expiryCyclesMax)
@@ -280,8 +270,6 @@ class Setbacks {
   placeAt = -Infinity;
   /** Whether the `onExpire` of another key has had to wait for this one. */
   isAwaited = false;
-  /** Whether a run was cut short after it had called handlers. */
-  isHalfDone = false;
   #failingSinceAt = Infinity;
   #cycleCount = 0;
 

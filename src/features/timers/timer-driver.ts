@@ -21,16 +21,11 @@ import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
 import { FailingTimers } from "./failing-timers.ts";
 import { HeldTimers } from "./held-timers.ts";
 import { Leases } from "./leases.ts";
-import { keepWork, workUnder } from "../../runtime/context/work.ts";
-import type { Work } from "../../runtime/context/work-name.ts";
+import { recordAlias } from "../../runtime/context/work.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-import { lastingName } from "../../runtime/turns/call-records.ts";
 import type { SendId } from "../../state/envelope/send.ts";
-import { ageOfTimer, callOfTimer, nameOfTimer } from "./timer-turn.ts";
-
-const abandonedWarning =
-  "a timer was cancelled or replaced between two runs, and what its first run has called stays: " +
-  "check those keys, and use a transaction or ctx.send in timers that can be cancelled";
+import { ageOfTimer, callOfTimer, workOfTimer } from "./timer-turn.ts";
+import { expiryTimerId } from "../../state/envelope/expiry.ts";
 
 /**
  * How long a due timer waits for a handler that this node lacks. The handler may yet be deployed,
@@ -82,12 +77,6 @@ export class TimerDriver {
         if (!hasBegun) done(new LatticeError("unavailable", "it did not begin"));
       },
       ran: (task, error) => this.#ran(task, error),
-      abandoned: ({ entity, timer: { id, operation } }) => {
-        const { partitions } = runtime;
-        // Otherwise the timer has only moved to another primary.
-        if (partitions.isPrimary(partitions.partitionOf(entity)))
-          platform.logger.warn(abandonedWarning, { entity, id, operation });
-      },
       refused: ({ entity, timer: { id, operation } }, { code, message }) => {
         events.tell({ type: "timer.failed", entity, id, operation, code, message });
       },
@@ -203,7 +192,8 @@ export class TimerDriver {
   }
 
   #fire({ timer, attempts }: TimerTask, address: EntityAddress, done: TimerDone): void {
-    const call = callOfTimer(timer, attempts > 0 ? ageOfTimer(timer, address.name) : undefined);
+    const hasAge = attempts > 0 || timer.id === expiryTimerId;
+    const call = callOfTimer(timer, hasAge ? ageOfTimer(timer, address.name) : undefined);
     const settle = (outcome: TurnOutcome): void => {
       if (outcome.type === "ok") return done(undefined);
       const error = ownTurnError(outcome);
@@ -237,37 +227,25 @@ export class TimerDriver {
   }
 
   #drop(task: TimerTask, address: EntityAddress, done: TimerDone): void {
-    const { turns, background } = this.#runtime;
-    let work: Work;
-    turns.runInternal(
+    this.#runtime.turns.runInternal(
       address,
-      (draft) => {
-        work = this.#end(draft, task, address);
-      },
-      (outcome) => {
-        if (outcome.type === "ok" && !work.isKept) background.end(address.name, work);
-        done(outcome.type === "ok" ? undefined : ownTurnError(outcome));
-      },
+      (draft) => this.#end(draft, task, address),
+      (outcome) => done(outcome.type === "ok" ? undefined : ownTurnError(outcome)),
     );
   }
 
-  /** Gives a timer up. If it is parked and has a journal, that is kept for its retry. */
-  #end(draft: Draft, task: TimerTask, address: EntityAddress): Work {
-    const { name, functionName } = address;
-    const own = nameOfTimer(task.timer, draft.entity, this.#runtime.values);
-    const work = workUnder(own, draft.entity);
+  /** Gives a timer up. If it is parked, its retry keeps the ids of the firing. */
+  #end(draft: Draft, task: TimerTask, address: EntityAddress): void {
+    const work = workOfTimer(task.timer, draft.entity, this.#runtime.values);
     const parked = this.#giveUp(draft, task, address);
-    if (parked === undefined || !draft.entity.dedupe.knows(lastingName(work.caller, name)))
-      return work;
-    const send = { caller: outboxCaller(name, parked.writer), number: parked.number };
-    const failed = { functionName, own, work, send, isAccident: true };
-    for (const record of keepWork(this.#runtime, failed)) draft.recordNote(record);
-    return work;
+    if (parked === undefined) return;
+    const send = { caller: outboxCaller(address.name, parked.writer), number: parked.number };
+    recordAlias(draft, this.#runtime, send, work);
   }
 
   /**
    * Removes a failed timer. If it failed by accident, its call is parked for an operator, as a send
-   * to its own key. Nothing else may run it again: the handler may have had effects elsewhere. Only
+   * to its own key. Nothing else may run it again: the handler may have had outside effects. Only
    * the call of a missing handler is really sent, and waits for its code like any send.
    * @returns the id of the parked call
    * @throws LatticeError `overloaded` if the outbox has no room for that; the timer then stays

@@ -6,8 +6,7 @@ import type { EntityName } from "../../model/ids.ts";
 import { ageOfExpiry, ageSince, type Age } from "../../runtime/turns/age.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { OwnCall, Trigger } from "../../runtime/turns/turn-request.ts";
-import { nameOfTrigger } from "../../runtime/context/work.ts";
-import type { WorkName } from "../../runtime/context/work-name.ts";
+import { nameOfTrigger, workUnder, type Work } from "../../runtime/context/work.ts";
 import type { Entity } from "../../state/entity.ts";
 import {
   clusterMs,
@@ -88,9 +87,9 @@ export function takeTimer(turn: Turn, services: TurnServices): void {
   throw turnError(turn, "aborted", `${why}; ${nothing}`);
 }
 
-/** Returns the name of a timer's firing. */
-export function nameOfTimer(timer: EntityTimer, entity: Entity, values: ValueCodec): WorkName {
+/** Returns the work of a timer's firing. */
+export function workOfTimer(timer: EntityTimer, entity: Entity, values: ValueCodec): Work {
   const trigger = new TimerTrigger(timer);
   trigger.setter = firstSetterOf(timer, entity, values);
-  return nameOfTrigger(entity.name, trigger);
+  return { ...workUnder(nameOfTrigger(entity.name, trigger), entity), origin: trigger.identity };
 }

@@ -10,29 +10,31 @@
 import { stricterAcks, type Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import { noop } from "../../model/empty.ts";
-import { isCutShort } from "../../model/error.ts";
+import { isCutShort, type LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { Confirmation, Finding, Probe } from "../../runtime/turns/ports.ts";
+import type { Confirmation } from "../../runtime/turns/ports.ts";
 import { answerMarginMs } from "../../runtime/turns/load-shedder.ts";
-import type { RootPart } from "../../runtime/turns/transaction-part.ts";
+import type { RootPart } from "../../runtime/turns/transactor.ts";
 import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Branch } from "./branch.ts";
-import { excess, leftRunning, locksLost } from "./failures.ts";
+import { excess, locksLost } from "./failures.ts";
 import { takeHomeKeys, type HomeKeys } from "./home-keys.ts";
 import { betweenTurns, isStillLed, openLed, safeAcks } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
 import {
+  abandonRequest,
   abortRequest,
   attemptIdOf,
+  dropRequest,
   prepareRequest,
   type BranchName,
-  type Conflict,
+  type Report,
   type Preparation,
   type Prepared,
   type Ticket,
@@ -42,6 +44,11 @@ import type { OpenChanges } from "./open-changes.ts";
 import { RootKeys } from "./root-keys.ts";
 import type { Services } from "./services.ts";
 import { TurnCalls, type CallingPart } from "./turn-calls.ts";
+import { leftRunning } from "../../runtime/context/open-work.ts";
+import { Conflicts } from "./conflicts.ts";
+import { notedByEarlierRun } from "./earlier-runs.ts";
+import type { Holder } from "./key-locks.ts";
+import type { MissedDeadlines } from "./missed-deadlines.ts";
 
 export interface Coordination extends Services {
   /** The attempts that may still commit, by id. */
@@ -49,11 +56,14 @@ export interface Coordination extends Services {
   /** For each key of a root that is preparing, the functions that resume the queries which wait for it. */
   readonly sealed: TransientMap<EntityName, (() => void)[]>;
   readonly changes: OpenChanges;
+  readonly missedDeadlines: MissedDeadlines;
   /** How many attempts have given way to an older one. */
   woundCount: number;
 }
 
 const abortTimeoutMs = 1_000;
+/** How long a root waits for a lock if its callers hold keys, and so could be in a deadlock that no wound ends. */
+const nestedWaitMsMax = 500;
 
 type Phase = "calling" | "preparing" | "prepared" | "deciding" | "decided" | "aborted";
 
@@ -67,12 +77,11 @@ const nextPhases: Readonly<Record<Phase, readonly Phase[]>> = {
   aborted: [],
 };
 
-export class Attempt implements RootPart, CallingPart {
+export class Attempt implements RootPart, CallingPart, Holder {
   readonly isRoot = true;
-  readonly path = "";
+  readonly callsPath = "";
   readonly isOfPage = false;
-  /** Even a synchronous handler may have begun work that only shows in a later microtask. */
-  readonly mayEndAtOnce = false;
+  readonly abandoned = [];
   readonly ticket: Ticket;
   readonly calls: TurnCalls;
   readonly #host: Coordination;
@@ -86,6 +95,8 @@ export class Attempt implements RootPart, CallingPart {
   /** The keys that an earlier attempt has used with `ctx.transact`, which cannot wait for a lock. */
   #lockedFirst: readonly EntityAddress[] = [];
   #isGivingWay = false;
+  #isWounded = false;
+  #conflicts: Conflicts | undefined = undefined;
   /** The keys that have stored an intent. */
   #written: readonly EntityName[] = [];
   /** The only branch and its keys, if they commit together with the root. */
@@ -120,7 +131,7 @@ export class Attempt implements RootPart, CallingPart {
   lockNow(address: EntityAddress): boolean {
     if (this.#phase !== "calling") return false;
     const isHeld = this.#ownKeys().lock(address, "exclusive");
-    if (!isHeld) this.giveWay("wound");
+    if (!isHeld) this.#giveWay("again");
     return isHeld;
   }
 
@@ -132,14 +143,12 @@ export class Attempt implements RootPart, CallingPart {
 
   run(code: () => unknown): unknown {
     const areHeld = this.#lockedFirst.map((address) => this.#ownKeys().lock(address, "exclusive"));
-    return this.calls.run(areHeld.includes(false) ? () => this.#runOnceLocked(code) : code);
+    return areHeld.includes(false) ? this.#runOnceLocked(code) : this.calls.runFirstStep(code);
   }
 
   async #runOnceLocked(code: () => unknown): Promise<unknown> {
     const turn = this.#turn;
-    const waiting = turn.beginAsk();
     await new Promise<void>((resolve) => (this.#own!.onLocked = () => turn.resume(resolve)));
-    turn.endAsk(waiting);
     turn.checkActive();
     // A rival that gave way within this step would raise an error, which would count as the handler's.
     const resume = this.#host.runtime.turns.pause();
@@ -150,27 +159,52 @@ export class Attempt implements RootPart, CallingPart {
     }
   }
 
-  /** Returns whether the attempt goes on all the same. */
-  giveWay(conflict: Conflict): boolean {
-    if (conflict === "loose") this.calls.doom(leftRunning());
+  wound(): void {
+    if (this.#isWounded) return;
+    this.#isWounded = true;
+    this.hear("wounded");
+  }
+
+  /** Takes the report of a branch, and returns whether the attempt goes on. */
+  hear(report: Report): boolean {
+    if (report === "loose") this.calls.doom(leftRunning());
     if (this.#isGivingWay) return false;
-    if (conflict === "poll" || conflict === "loose" || this.#phase !== "calling") return true;
+    if (this.#phase !== "calling") return true;
+    const { clock, timers } = this.#host.runtime.platform;
+    const conflicts = (this.#conflicts ??= new Conflicts());
+    const how = conflicts.note(report, clock.now());
+    if (how === "again") this.#host.woundCount += 1;
+    if (how !== undefined) this.#giveWay(how);
+    else if (report === "waits" && this.#turn.isNested) {
+      const timer = timers.after(
+        nestedWaitMsMax,
+        () => conflicts.isWaiting && this.#giveWay("die"),
+      );
+      this.#turn.onRevoke(() => timer.cancel());
+    }
+    return how === undefined;
+  }
+
+  /** Releases the attempt's locks. To `die` is to fail with `aborted`, so that the root's callers release theirs. */
+  #giveWay(how: "again" | "serially" | "die"): void {
+    if (this.#isGivingWay || this.#phase !== "calling") return;
     this.#isGivingWay = true;
-    if (conflict === "wound") this.#host.woundCount += 1;
     const { runtime } = this.#host;
     const turn = this.#turn;
     betweenTurns(runtime, () => {
       if (turn.phase !== "running" && turn.phase !== "waiting") return;
-      if (conflict === "die") runtime.turns.abort(turn, mustNotWait(turn));
-      else runtime.turns.restart(turn, (next) => this.#successor(next, conflict === "entangled"));
+      if (how === "die") runtime.turns.abort(turn, mustNotWait(turn));
+      else runtime.turns.restart(turn, (next) => this.#successor(next, how === "serially"));
     });
-    return false;
   }
 
-  /** Passes on a probe that has met one of the attempt's locks, unless those are about to end. */
-  follow(probe: Probe): Finding | Promise<Finding> {
-    if (this.#isGivingWay || this.#phase !== "calling") return null;
-    return this.#host.runtime.turns.deadlockDetector.followOnce(this.#turn, probe);
+  missedDeadline(): LatticeError | undefined {
+    if (this.#phase !== "calling" || !this.calls.holdsKeys) return undefined;
+    const { runtime, missedDeadlines } = this.#host;
+    return missedDeadlines.note(
+      this.#turn,
+      this.#conflicts?.waitedMs(runtime.platform.clock.now()) ?? 0,
+    );
   }
 
   #successor(turn: Turn, isEntangled: boolean): Attempt {
@@ -185,10 +219,47 @@ export class Attempt implements RootPart, CallingPart {
   }
 
   conclude(isSuccess: boolean): Promise<void> | undefined {
+    const { calls } = this;
+    const { abandoned, searched } = calls.reach;
+    const earlier = calls.failure === undefined ? notedByEarlierRun(this.#turn) : undefined;
+    if (earlier !== undefined) calls.doomForGood(earlier);
+    const commits = isSuccess && earlier === undefined && !this.#turn.operation.isQuery;
+    const isReady = !commits || abandoned.length + searched.length === 0;
+    return isReady
+      ? this.#beginToPrepare(commits)
+      : this.#settleCalls().then(() => this.#beginToPrepare(calls.failure === undefined));
+  }
+
+  /** Takes the guards that the attempt's changes need, and has all branches undo its abandoned calls (rules T10, T12). */
+  async #settleCalls(): Promise<void> {
+    const { requests, platform } = this.#host.runtime;
+    const { calls } = this;
+    const { changed, abandoned, branches } = calls.reach;
+    const turn = this.#turn;
+    const own = [turn, ...(turn.joined ?? [])].filter(({ draft }) => draft!.hasChanges);
+    try {
+      await calls.lockGuardsOf([
+        ...changed,
+        ...own.map(({ operation }) => operation.function.name),
+      ]);
+      if (abandoned.length === 0) return;
+      const timeoutMs = turn.deadlineAt - platform.clock.now();
+      const input = [this.ticket.id, abandoned] as const;
+      const areUndone = await Promise.all(
+        branches.map(([node]) => requests.ask(node, abandonRequest, input, { timeoutMs })),
+      );
+      if (areUndone.includes(false)) calls.doom(locksLost());
+    } catch (error) {
+      calls.doom(error);
+    }
+  }
+
+  #beginToPrepare(commits: boolean): Promise<void> | undefined {
+    if (this.#turn.isRevoked) return undefined;
     // The turn is about to be aborted, and must not fail on its own first.
     if (this.#isGivingWay) return new Promise((resolve) => this.#turn.onRevoke(() => resolve()));
     this.#enter("preparing");
-    const preparing = this.#prepareIfNeeded(isSuccess && !this.#turn.operation.isQuery);
+    const preparing = this.#prepareIfNeeded(commits);
     if (preparing !== undefined) return this.#awaitPrepared(preparing);
     this.#enter("prepared");
     return undefined;
@@ -210,7 +281,8 @@ export class Attempt implements RootPart, CallingPart {
   }
 
   #prepareIfNeeded(commits: boolean): Promise<void> | undefined {
-    const { branches, failure } = this.calls;
+    const { failure } = this.calls;
+    const { branches } = this.calls.reach;
     if (commits && this.#own !== undefined) this.#detach(this.#own);
     if (branches.length === 0 || (failure !== undefined && isCutShort(failure))) return undefined;
     // A refusal rests on what was read, like a result.
@@ -230,7 +302,7 @@ export class Attempt implements RootPart, CallingPart {
 
   /** Leaves a branch out of the preparation if the root has taken all its keys. */
   #forgetIfDropped({ isDropped, name }: Branch): void {
-    const { branches } = this.calls;
+    const { branches } = this.calls.reach;
     if (isDropped)
       branches.splice(
         branches.findIndex(([node]) => node === name[0]),
@@ -241,12 +313,12 @@ export class Attempt implements RootPart, CallingPart {
   /** The attempt's branch on this node, unless it has none or has lost it. */
   #localBranch(): Branch | undefined {
     const { runtime, branches } = this.#host;
-    const name = this.calls.branches.find(([node]) => node === runtime.self);
+    const name = this.calls.reach.branches.find(([node]) => node === runtime.self);
     return name && branches.find(this.ticket.id, name[1]);
   }
 
   #findsOneCommit(branch: Branch): boolean {
-    if (this.calls.branches.length > 1) return false;
+    if (this.calls.reach.branches.length > 1) return false;
     const keys = [...branch.keys.values()];
     if (fitsOneCommit(this.#host.runtime, this.#turn, keys)) this.#together = { branch, keys };
     return this.#together !== undefined;
@@ -254,13 +326,22 @@ export class Attempt implements RootPart, CallingPart {
 
   /** Stores all intents, and only then validates the reads. A lone branch does both in one trip. */
   async #prepare(): Promise<void> {
-    const { branches } = this.calls;
+    const { branches, changed } = this.calls.reach;
     this.#seal();
-    const isLone = branches.length === 1;
-    const answers = await this.#askAll(branches, true, isLone ? "on disk" : "no");
+    const isOneTrip = branches.length === 1 || changed.length === 0;
+    const answers = await this.#askAll(branches, true, isOneTrip ? this.#safetyOfReads : "no");
     this.#written = answers.flatMap(({ written }) => written);
     const reading = branches.filter((_, at) => answers[at]!.keyCount > answers[at]!.written.length);
-    if (!isLone && reading.length > 0) await this.#askAll(reading, false, "on disk");
+    if (!isOneTrip && reading.length > 0) await this.#askAll(reading, false, this.#safetyOfReads);
+  }
+
+  /** What was read must be on disk if the answer promises that the changes are. */
+  get #safetyOfReads(): Preparation["validates"] {
+    return this.isRetriedSafely || this.#turn.acks === "durable" ? "on disk" : "in memory";
+  }
+
+  get isRetriedSafely(): boolean {
+    return this.calls.isWrapped || this.#written.length > 0;
   }
 
   /** Makes queries and searches wait for the keys that commit with the root, before any read lock ends (rules T3, T9). */
@@ -287,9 +368,9 @@ export class Attempt implements RootPart, CallingPart {
 
   async #validate(): Promise<void> {
     const isDurable = this.#turn.acks === "durable";
-    await this.#askAll(this.calls.branches, false, isDurable ? "on disk" : "in memory");
+    await this.#askAll(this.calls.reach.branches, false, isDurable ? "on disk" : "in memory");
     // No branch is left that would need to hear of the end.
-    this.calls.branches.length = 0;
+    this.calls.reach.branches.length = 0;
   }
 
   async #askAll(
@@ -327,17 +408,14 @@ export class Attempt implements RootPart, CallingPart {
     for (const key of this.#own?.keys ?? []) key.check(openLed(runtime, key.address));
     if (this.#written.length > 0) draft.writeLedger(this.ticket.id, this.#written);
     turn.deadlineAt = this.#deadlineAt;
-    const acks = safeAcks(runtime, address);
+    // One commit is atomic by itself, however few copies it has.
+    const acks = this.isRetriedSafely ? safeAcks(runtime, address) : turn.acks;
     for (const key of this.#calledKeys) key.check(openLed(runtime, key.address));
     if (this.#home !== undefined) return stricterAcks(acks, this.#home.acks);
     if (this.#together === undefined) return acks;
     const { branch, keys } = this.#together;
     if (branch.isDropped || !fitsOneCommit(runtime, turn, keys)) throw locksLost();
     return stricterAcks(acks, branch.acks);
-  }
-
-  get changesOthers(): boolean {
-    return this.#written.length > 0 || this.#calledKeys.some(({ isWritten }) => isWritten);
   }
 
   /** The called keys that commit with the root, and so have no intent. */
@@ -386,15 +464,17 @@ export class Attempt implements RootPart, CallingPart {
   }
 
   ended(): void {
-    if (this.#phase === "decided") return;
-    this.#close("aborted");
-    const { requests, self } = this.#host.runtime;
-    const { branches, failure } = this.calls;
+    const { failure, reach } = this.calls;
+    const isDecided = this.#phase === "decided";
+    if (!isDecided) this.#close("aborted");
     // A call that has failed may not have named its branches.
-    const nodes =
-      failure === undefined ? branches.map(([node]) => node) : [self, ...requests.peers];
+    const knowsAll = reach.abandoned.length === 0 && (isDecided || failure === undefined);
+    if (isDecided && knowsAll) return;
+    const { requests, self } = this.#host.runtime;
+    const nodes = knowsAll ? reach.branches.map(([node]) => node) : [self, ...requests.peers];
+    const request = isDecided ? dropRequest : abortRequest;
     for (const node of nodes)
-      requests.ask(node, abortRequest, this.ticket.id, { timeoutMs: abortTimeoutMs }).catch(noop);
+      requests.ask(node, request, this.ticket.id, { timeoutMs: abortTimeoutMs }).catch(noop);
   }
 
   #close(phase: "decided" | "aborted"): void {

@@ -3,28 +3,24 @@ import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
-import { probeTimeoutMs } from "../../runtime/calls/remote-probes.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { Finding, Probe } from "../../runtime/turns/ports.ts";
-import type { LockOwner } from "../../runtime/turns/transaction-part.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { locksLost } from "./failures.ts";
 import type { Intents } from "./intents.ts";
 import { betweenTurns, confirmedStep, openLed, safeAcks } from "./led-keys.ts";
-import { LockedKey } from "./locked-key.ts";
+import { LockedKey, type LockHost, type LockOwner } from "./locked-key.ts";
 import {
-  conflictRequest,
-  followRequest,
+  reportRequest,
   type BranchName,
-  type Conflict,
+  type Report,
   type Preparation,
   type Prepared,
   type Ticket,
 } from "./messages.ts";
+import { isBelowAny } from "./call-paths.ts";
 
-export interface BranchHost {
-  readonly runtime: Runtime;
+export interface BranchHost extends LockHost {
   readonly intents: Intents;
   forget(branch: Branch): void;
 }
@@ -40,7 +36,7 @@ export class Branch implements LockOwner {
   /** The locked keys that only pages have read. They have a limit of their own. */
   readonly pageKeys = new Set<LockedKey>();
   /** The calls that have not been answered. */
-  readonly calls = new Set<{ abort(): void }>();
+  readonly calls = new Set<{ readonly path: string; abort(): void }>();
   /** The size of the commits, including those that were undone. */
   bytes = 0;
   /** The strictest `acks` of the functions that have committed. */
@@ -49,7 +45,13 @@ export class Branch implements LockOwner {
   sweepCount = 0;
   isDropped = false;
   readonly #host: BranchHost;
-  readonly #reported: Conflict[] = [];
+  #isWounded = false;
+  /** What waits for a lock or for an `onExpire`. */
+  #waiting: Set<object> | undefined = undefined;
+  /** The paths of the calls that their callers have given up. */
+  #abandoned: Set<string> | undefined = undefined;
+  /** Is `true` as long as all those calls could be undone. */
+  #isUndone: boolean | Promise<boolean> = true;
 
   constructor(host: BranchHost, ticket: Ticket, id: string) {
     this.#host = host;
@@ -70,7 +72,7 @@ export class Branch implements LockOwner {
     const { runtime, intents } = this.#host;
     const open = openLed(runtime, address);
     intents.find(address, open);
-    const key = new LockedKey(runtime, address, open.leadership, this);
+    const key = new LockedKey(this.#host, address, open.leadership, this);
     this.keys.set(address.name, key);
     return key;
   }
@@ -80,47 +82,90 @@ export class Branch implements LockOwner {
     this.acks = stricterAcks(this.acks, acks);
   }
 
-  /** Tells the coordinator of a conflict, and drops the branch unless its attempt goes on. */
-  giveWay(conflict: Conflict): void {
-    if (this.#reported.includes(conflict)) return;
-    if (conflict !== "poll") this.#reported.push(conflict);
-    void this.#report(conflict);
+  wound(): void {
+    if (this.#isWounded) return;
+    this.#isWounded = true;
+    void this.report("wounded");
   }
 
-  async #report(conflict: Conflict): Promise<void> {
+  setWaiting(what: object, isWaiting: boolean): void {
+    if (isWaiting) {
+      const isFirst = (this.#waiting ??= new Set()).size === 0;
+      this.#waiting.add(what);
+      if (isFirst) void this.report("waits");
+    } else if (this.#waiting?.delete(what) === true && this.#waiting.size === 0)
+      void this.report("goes on");
+  }
+
+  /** Tells the coordinator something, and drops the branch unless its attempt goes on. */
+  async report(report: Report): Promise<void> {
     const { runtime } = this.#host;
     const { coordinator, id } = this.rank;
     const isRunning = await runtime.requests
-      .ask(coordinator, conflictRequest, [id, conflict], { timeoutMs: coordinatorTimeoutMs })
+      .ask(coordinator, reportRequest, [id, report], { timeoutMs: coordinatorTimeoutMs })
       .catch(() => false);
     if (!isRunning) betweenTurns(runtime, () => this.drop());
   }
 
-  /** Passes a probe for deadlocks on to the attempt's root, which knows all its open calls. */
-  async follow(probe: Probe): Promise<Finding> {
-    const { requests } = this.#host.runtime;
-    const { coordinator, id } = this.rank;
-    const finding = await requests
-      .ask(coordinator, followRequest, [id, probe], { timeoutMs: probeTimeoutMs })
-      .catch((): Finding => "unknown");
-    return this.isDropped ? null : finding;
+  /** Undoes the calls below some paths. If a parallel call has seen their changes, the attempt runs again. */
+  undo(paths: readonly string[]): boolean | Promise<boolean> {
+    const below = new Set(paths);
+    if ([...this.keys.values()].every((key) => key.undo(below))) return true;
+    return this.report("entangled").then(() => false);
   }
 
-  async undo(path: string): Promise<boolean> {
-    const isUndone = [...this.keys.values()].every((key) => key.undo(path));
-    if (!isUndone) await this.#report("entangled");
-    return isUndone;
+  isAbandoned(path: string): boolean {
+    return this.#abandoned !== undefined && isBelowAny(path, this.#abandoned);
+  }
+
+  /** Ends and undoes the calls below some paths, and refuses those that arrive later (rule T10). */
+  abandon(paths: readonly string[]): boolean | Promise<boolean> {
+    const abandoned = (this.#abandoned ??= new Set());
+    const added = paths.filter((path) => !abandoned.has(path));
+    if (added.length === 0) return this.#isUndone;
+    for (const path of added) abandoned.add(path);
+    // The calls that wait behind these must not begin before the undo.
+    const resume = this.#host.runtime.turns.pause();
+    try {
+      for (const call of this.calls) if (this.isAbandoned(call.path)) call.abort();
+      if (this.#isUndone === true) this.#isUndone = this.undo(added);
+      if (this.#isUndone === true) this.release(added);
+      return this.#isUndone;
+    } finally {
+      resume();
+    }
+  }
+
+  /** Releases the keys that only the calls below some paths have used, which have changed nothing (rule T11). */
+  release(paths: readonly string[]): boolean {
+    const below = new Set(paths);
+    for (const key of [...this.keys.values()]) if (key.forget(below)) this.letGo(key);
+    if (this.#isWounded && this.keys.size === 0) {
+      this.#isWounded = false;
+      void this.report("spared");
+    }
+    return true;
+  }
+
+  letGo(key: LockedKey): void {
+    assert(!key.isWritten, "T11: a key with a change stays locked");
+    this.keys.delete(key.address.name);
+    this.pageKeys.delete(key);
+    key.release();
   }
 
   async prepare({ stores, validates, inSession }: Preparation): Promise<Prepared> {
+    if (this.#isUndone !== true) throw locksLost();
     const keys = [...this.keys.values()];
     const written = stores ? keys.filter((key) => key.isWritten) : [];
     if (written.length > 0) await Promise.all(written.map((key) => this.#store(key)));
     const isStored = written.every(({ owner }) => owner === undefined);
     assert(isStored, "T4: read locks end only after the intents are safe");
     const seen = inSession ? positionsOf(this.#host.runtime, keys) : [];
-    if (validates !== "no" && keys.length > written.length)
-      await this.#validate(validates === "on disk");
+    // An intent on disk must not outlast what its transaction has read.
+    const isOnDisk = validates === "on disk" || written.length > 0 || this.acks === "durable";
+    if (validates !== "no" && keys.length > written.length) await this.#validate(isOnDisk);
+    else if (keys.length === 0) betweenTurns(this.#host.runtime, () => this.drop());
     const names = written.map(({ address }) => address.name);
     const pageKeyCount = this.pageKeys.size;
     return { written: names, keyCount: keys.length, pageKeyCount, bytes: this.bytes, seen };

@@ -6,19 +6,22 @@ import { locksLost } from "./failures.ts";
 import type { Intents } from "./intents.ts";
 import { betweenTurns, isStillLed } from "./led-keys.ts";
 import type { Preparation, Prepared, Ticket } from "./messages.ts";
+import type { KeyLocks } from "./key-locks.ts";
 
 /** A branch asks its coordinator after this many sweeps, and again, whether it is still needed. */
 const sweepsPerPoll = 5;
 
 export class Branches implements BranchHost {
   readonly runtime: Runtime;
+  readonly locks: KeyLocks;
   readonly intents: Intents;
   readonly #all = new TransientMap<string, Branch>();
   readonly #sweepSoon: () => void;
   #madeCount = 0;
 
-  constructor(runtime: Runtime, intents: Intents, sweepSoon: () => void) {
+  constructor(runtime: Runtime, locks: KeyLocks, intents: Intents, sweepSoon: () => void) {
     this.runtime = runtime;
+    this.locks = locks;
     this.intents = intents;
     this.#sweepSoon = sweepSoon;
   }
@@ -48,8 +51,18 @@ export class Branches implements BranchHost {
     return branch?.prepare(preparation) ?? Promise.reject(locksLost());
   }
 
-  undo(attempt: string, path: string): Promise<boolean> | boolean {
-    return this.#all.get(attempt)?.undo(path) ?? false;
+  /** Does something to an attempt's branch between turns. Resolves with false if there is no branch. */
+  change(attempt: string, step: (branch: Branch) => boolean | Promise<boolean>): Promise<boolean> {
+    return new Promise((resolve) =>
+      betweenTurns(this.runtime, () => {
+        const branch = this.#all.get(attempt);
+        resolve(branch !== undefined && step(branch));
+      }),
+    );
+  }
+
+  drop(attempt: string): void {
+    betweenTurns(this.runtime, () => this.#all.get(attempt)?.drop());
   }
 
   abort(attempt: string): void {
@@ -71,7 +84,7 @@ export class Branches implements BranchHost {
       const isLed = keys.every((key) => isStillLed(runtime, key.address, key.leadership));
       if (!isLed || !runtime.requests.reaches(branch.rank.coordinator)) branch.drop();
       else if (++branch.sweepCount % sweepsPerPoll === 0 && !branch.isOnlyWaiting)
-        branch.giveWay("poll");
+        void branch.report("poll");
     }
   }
 }

@@ -3,23 +3,25 @@ import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Transactor } from "../../runtime/hooks.ts";
+import type { EntityQueue } from "../../runtime/turns/entity-queue.ts";
+import type { Transactor } from "../../runtime/turns/transactor.ts";
 import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
 import type { Store } from "../../runtime/turns/ports.ts";
 import { notServed } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import type { StateCommit } from "../../state/commit.ts";
 import { decisionsOf, hasIntent } from "../../state/envelope/ledger.ts";
 import { Attempt, type Coordination } from "./attempt.ts";
 import type { Branches } from "./branches.ts";
 import type { Decisions } from "./decisions.ts";
-import { servesSplit } from "./failures.ts";
 import { confirmedStep, isStillLed, safeAcks } from "./led-keys.ts";
 import { attemptIdOf } from "./messages.ts";
 import { openChangesFeature, type OpenChanges } from "./open-changes.ts";
 import { Participant } from "./participant.ts";
 import { pendingStore } from "./pending-store.ts";
 import type { Services } from "./services.ts";
+import { StandIns } from "./joined-keys.ts";
+import { MissedDeadlines } from "./missed-deadlines.ts";
+import { Lines } from "./root-lines.ts";
 
 export class Coordinator implements Transactor, Coordination {
   readonly runtime: Runtime;
@@ -27,6 +29,9 @@ export class Coordinator implements Transactor, Coordination {
   readonly decisions: Decisions;
   readonly changes: OpenChanges;
   readonly store: Store;
+  readonly lines: Lines;
+  readonly joinedKeys: StandIns;
+  readonly missedDeadlines: MissedDeadlines;
   readonly running = new TransientMap<string, Attempt>();
   readonly sealed = new TransientMap<EntityName, (() => void)[]>();
   woundCount = 0;
@@ -40,6 +45,9 @@ export class Coordinator implements Transactor, Coordination {
     this.decisions = decisions;
     this.changes = runtime.use(openChangesFeature).changes;
     this.store = pendingStore(runtime);
+    this.lines = new Lines(runtime);
+    this.joinedKeys = new StandIns(runtime, this.store, this.changes);
+    this.missedDeadlines = new MissedDeadlines(runtime);
   }
 
   readonly serve: Services["serve"] = (address, request, done) =>
@@ -49,8 +57,17 @@ export class Coordinator implements Transactor, Coordination {
     return this.sealed.size > 0;
   }
 
-  committing(commits: readonly StateCommit[]): void {
-    this.changes.committing(commits);
+  promote(turn: Turn): void {
+    assert(turn.part === undefined && turn.draft?.isFork !== true, "only a primary has roots");
+    this.joinedKeys.stopObserving?.();
+    const attempt = (turn.part = this.#begin(turn));
+    if (turn.hasRun) turn.operation.mayBeRoot = true;
+    for (const { request } of turn.joined ?? []) attempt.lockNow(request.address);
+    this.runtime.turns.promoted(turn);
+  }
+
+  review(queue: EntityQueue): void {
+    this.branches.locks.review(queue);
   }
 
   admits(turn: Turn, open: OpenEntity): boolean {
@@ -89,9 +106,8 @@ export class Coordinator implements Transactor, Coordination {
 
   #begin(turn: Turn): Attempt {
     const { self: coordinator, caller, store } = this.runtime;
-    this.#check(turn);
     const transaction = `${caller.id}.${++this.#begunCount}`;
-    const { name: root, isNested } = turn;
+    const root = turn.name;
     const ageTime = turn.ageTime || store.timeAt(turn.request.arrivedAt);
     const ageId = turn.ageId || transaction;
     const id = attemptIdOf(transaction, 1);
@@ -103,15 +119,9 @@ export class Coordinator implements Transactor, Coordination {
       root,
       ageTime,
       ageId,
-      isNested,
       isSerial: false,
     };
     return new Attempt(this, turn, ticket, turn.deadlineAt);
-  }
-
-  #check(turn: Turn): void {
-    const { function: of } = turn.operation;
-    if (!of.isStateless && of.settings.whenSplit !== "refuse") throw servesSplit(of.name);
   }
 
   /**
@@ -137,7 +147,11 @@ export class Coordinator implements Transactor, Coordination {
 /** A follower may show the state before an intent, except to a session. A fork never may. */
 function admitsWithoutLead(turn: Turn, { entity, degraded }: OpenEntity): boolean {
   const mustKnow = degraded || turn.request.metadata.inSession;
-  if (turn.operation.isTransaction === true || (mustKnow && hasIntent(entity)))
+  if (
+    turn.operation.isTransaction === true ||
+    turn.part !== undefined ||
+    (mustKnow && hasIntent(entity))
+  )
     throw notServed(turn);
   return true;
 }

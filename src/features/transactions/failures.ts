@@ -15,14 +15,6 @@ export function locksLost(): LatticeError {
   return withoutStack(() => new LatticeError("unavailable", `${why}; ${nothing}, try again`));
 }
 
-export function servesSplit(functionName: string): LatticeError {
-  const advice = `remove whenSplit: "serve" from ${functionName}, or use it outside the transaction`;
-  return new LatticeError(
-    "invalid_argument",
-    `a transaction cannot use keys that merge: ${advice}`,
-  );
-}
-
 export function usedBothWays(name: EntityName): LatticeError {
   const what = `this transaction uses ${name} both with ctx.transact and with ctx.get`;
   return new LatticeError("invalid_argument", `${what}; ${nothing}: choose one of them`);
@@ -34,15 +26,6 @@ export function notAwaited(): LatticeError {
     "invalid_argument",
     `${why}; ${nothing}: write await ctx.get(…), and do not leave it behind in a race`,
   );
-}
-
-export function leftRunning(): LatticeError {
-  const why =
-    "a handler of this transaction has returned before all the work that it began had succeeded";
-  const advice =
-    "await each call and helper, use for…of instead of forEach and Promise.allSettled instead of " +
-    "catching around Promise.all, and stop whatever loses a Promise.race";
-  return new LatticeError("invalid_argument", `${why}; ${nothing}: ${advice}`);
 }
 
 /** @param leftMs the time left to the transaction. Its caller has a little more, and must not retry within that */
@@ -58,6 +41,7 @@ export function excess(keyCount: number, bytes: number): LatticeError | undefine
   if (keyCount <= calledKeysMax && bytes <= transactionBytesMax) return undefined;
   const most =
     keyCount > calledKeysMax ? `call ${calledKeysMax} keys` : `write ${transactionBytesMax} bytes`;
-  const advice = "split the work, or leave the rest to ctx.send or a task";
+  const advice =
+    'split the work, read with readFrom: "primary", or leave the rest to ctx.send or a task';
   return new LatticeError("too_large", `a transaction can ${most}; ${nothing}: ${advice}`);
 }

@@ -1,13 +1,14 @@
-/** Transactions: `transaction(run)` between any keys, and `ctx.transact` within a tag. */
+/** Transactions: a handler with all that it calls, `transaction(run)`, and `ctx.transact` within a tag. */
 import type { Feature } from "../../runtime/feature.ts";
 import { answering } from "../../runtime/operations.ts";
 import { Coordinator } from "./coordinator.ts";
 import { keyOperation } from "./led-keys.ts";
-import { mayLoseDecisions } from "./lost-decisions.ts";
+import { hasOutage } from "./outages.ts";
 import * as messages from "./messages.ts";
 import { serveRemoteCalls } from "./remote-call.ts";
 import { Sweeper } from "./sweeper.ts";
 import { transactMember } from "./transact.ts";
+import { hasIntent } from "../../state/envelope/ledger.ts";
 
 export const transactionsFeature: Feature = (runtime) => {
   const sweeper = new Sweeper(runtime);
@@ -15,7 +16,7 @@ export const transactionsFeature: Feature = (runtime) => {
   const coordinator = new Coordinator(runtime, branches, decisions);
   return {
     transactor: coordinator,
-    context: { transact: transactMember(runtime) },
+    context: { transact: transactMember(runtime, coordinator.joinedKeys) },
     operations: {
       [messages.callOperation]: serveRemoteCalls(coordinator),
       [messages.applyOperation]: keyOperation(runtime, (key, id) => intents.end(key, id, "apply")),
@@ -23,21 +24,30 @@ export const transactionsFeature: Feature = (runtime) => {
         coordinator.isAborted(key, id),
       ),
       ...answering(messages.prepareRequest, ({ input }) => branches.prepare(input)),
-      ...answering(messages.undoRequest, ({ input }) => branches.undo(...input)),
+      ...answering(messages.undoRequest, ({ input: [id, paths] }) =>
+        branches.change(id, (branch) => branch.undo(paths)),
+      ),
+      ...answering(messages.abandonRequest, ({ input: [id, paths] }) =>
+        branches.change(id, (branch) => branch.abandon(paths)),
+      ),
+      ...answering(messages.releaseRequest, ({ input: [id, paths] }) =>
+        branches.change(id, (branch) => branch.release(paths)),
+      ),
+      ...answering(messages.dropRequest, ({ input }) => {
+        branches.drop(input);
+        return null;
+      }),
       ...answering(messages.abortRequest, ({ input }) => {
         branches.abort(input);
         return null;
       }),
       ...answering(
-        messages.conflictRequest,
-        ({ input: [attempt, conflict] }) =>
-          coordinator.running.get(attempt)?.giveWay(conflict) ?? false,
-      ),
-      ...answering(
-        messages.followRequest,
-        ({ input: [attempt, probe] }) => coordinator.running.get(attempt)?.follow(probe) ?? null,
+        messages.reportRequest,
+        ({ input: [id, report] }) => coordinator.running.get(id)?.hear(report) ?? false,
       ),
     },
+    // An intent is applied to the state on which it was made, where that can be helped.
+    holdsMerge: hasIntent,
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;
       sweeper.committed(entity);
@@ -53,7 +63,7 @@ export const transactionsFeature: Feature = (runtime) => {
       const advice = "bring back the nodes that are down; they then finish by themselves";
       return {
         ...(stuck && { stuckTransactions: { ...stuck, advice } }),
-        ...(mayLoseDecisions(runtime) && { mayLoseDecisions: true }),
+        ...(hasOutage(runtime) && { mayLoseDecisions: true }),
       };
     },
   };

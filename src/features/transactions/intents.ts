@@ -23,6 +23,7 @@ import { commitsOfIntent } from "../../state/intent-commits.ts";
 import { askKey, confirmedStep, isStillLed, safeAcks } from "./led-keys.ts";
 import { LockedKey } from "./locked-key.ts";
 import { outcomeOperation, type Ticket } from "./messages.ts";
+import type { KeyLocks } from "./key-locks.ts";
 
 /** How long a key waits to be told before it asks its root, and between two questions. */
 const askAfterMs = 500;
@@ -49,11 +50,13 @@ export class Intents {
   inheritedCount = 0;
   discardedCount = 0;
   readonly #runtime: Runtime;
+  readonly #locks: KeyLocks;
   readonly #sweepSoon: () => void;
   readonly #held = new TransientMap<EntityName, HeldIntent>();
 
-  constructor(runtime: Runtime, sweepSoon: () => void) {
+  constructor(runtime: Runtime, locks: KeyLocks, sweepSoon: () => void) {
     this.#runtime = runtime;
+    this.#locks = locks;
     this.#sweepSoon = sweepSoon;
   }
 
@@ -71,7 +74,7 @@ export class Intents {
 
   /** Commits what an attempt has done to a key as its intent, which takes over the lock. */
   store(key: LockedKey, { id, root }: Ticket, open: OpenEntity, waiter: Confirmed): void {
-    const isHeld = this.#runtime.turns.locks.exclusiveOn(key.address.name) === key;
+    const isHeld = this.#runtime.turns.queues.get(key.address.name)?.exclusiveLock === key;
     assert(isHeld, "T2: an intent is stored only under its lock");
     assert(key.leadership === open.leadership, "T2: that lock has lasted in one term");
     assert(!hasIntent(open.entity), "T3: a key has one intent at a time");
@@ -86,9 +89,9 @@ export class Intents {
     if (!hasIntent(entity)) return undefined;
     const known = this.#held.get(address.name);
     if (known?.key.leadership === leadership) return known;
-    const key = new LockedKey(this.#runtime, address, leadership);
+    const key = new LockedKey({ runtime: this.#runtime, locks: this.#locks }, address, leadership);
     key.mode = key.wanted = "exclusive";
-    this.#runtime.turns.locks.impose(key);
+    this.#locks.impose(key);
     const held = this.#hold(key, intentOf(entity)!);
     held.askAt = -Infinity;
     this.inheritedCount += 1;

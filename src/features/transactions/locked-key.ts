@@ -5,10 +5,12 @@ import type { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
-import type { Lock, LockMode, LockOwner } from "../../runtime/turns/transaction-part.ts";
+import type { LockMode } from "../../runtime/turns/transactor.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Entity } from "../../state/entity.ts";
 import { locksLost, tooManyWaiting } from "./failures.ts";
+import { isBelowAny, mayCross } from "./call-paths.ts";
+import type { Holder, KeyLocks, WantedLock } from "./key-locks.ts";
 
 /** A call that needs the key. The calls of one attempt use it one at a time. */
 export interface KeyUser {
@@ -19,6 +21,17 @@ export interface KeyUser {
   readonly deadlineAt: number;
   /** Fails the call while it waits for the lock. */
   refuse(error: LatticeError): void;
+}
+
+/** The branch that a lock belongs to. */
+export interface LockOwner extends Holder {
+  /** Notes whether something of the branch, such as a lock, is waiting. */
+  setWaiting(what: object, isWaiting: boolean): void;
+}
+
+export interface LockHost {
+  readonly runtime: Runtime;
+  readonly locks: KeyLocks;
 }
 
 /** What one call has done to the key. */
@@ -36,7 +49,7 @@ export class Step {
   }
 }
 
-export class LockedKey implements Lock {
+export class LockedKey implements WantedLock {
   readonly address: EntityAddress;
   /** The term in which the lock counts. */
   readonly leadership: object;
@@ -49,6 +62,7 @@ export class LockedKey implements Lock {
   wantedAt = Infinity;
   deadlineAt = Infinity;
   readonly #runtime: Runtime;
+  readonly #locks: KeyLocks;
   readonly #code: RegisteredFunction | undefined;
   #sequence = 0;
   #steps: Step[] = [];
@@ -58,9 +72,15 @@ export class LockedKey implements Lock {
   #shown: Entity | undefined = undefined;
   #shownCount = 0;
 
-  constructor(runtime: Runtime, address: EntityAddress, leadership: object, owner?: LockOwner) {
+  constructor(
+    { runtime, locks }: LockHost,
+    address: EntityAddress,
+    leadership: object,
+    owner?: LockOwner,
+  ) {
     const { registry } = runtime;
     this.#runtime = runtime;
+    this.#locks = locks;
     this.address = address;
     this.leadership = leadership;
     this.owner = owner;
@@ -81,9 +101,16 @@ export class LockedKey implements Lock {
     return this.#steps[this.#current]?.mode === "shared";
   }
 
-  /** Whether further calls wait behind the current one. */
-  get hasLine(): boolean {
-    return this.#steps.length > this.#current + 1;
+  /** Whether a call that waits behind the current one could be in a deadlock with it. */
+  get hasCrossingLine(): boolean {
+    if (this.#steps.length <= this.#current + 1) return false;
+    const { path } = this.user!;
+    return this.#steps.slice(this.#current + 1).some(({ user }) => mayCross(user.path, path));
+  }
+
+  /** How many calls use the key, or have used it. */
+  get userCount(): number {
+    return this.#steps.length;
   }
 
   get isWritten(): boolean {
@@ -108,8 +135,19 @@ export class LockedKey implements Lock {
     return step;
   }
 
-  leave(): void {
-    this.#current += 1;
+  /** Ends a call's use of the key, or its wait for that. */
+  leave(user: KeyUser): void {
+    let at = this.#current;
+    while (at < this.#steps.length && this.#steps[at]!.user !== user) at += 1;
+    if (at === this.#steps.length) return;
+    if (at > this.#current) return void this.#steps.splice(at, 1);
+    if (this.#isGranted(this.#steps[at]!)) this.#current += 1;
+    else {
+      this.#steps.splice(at, 1);
+      this.wanted = this.mode;
+      this.owner?.setWaiting(this, false);
+      this.#locks.withdraw(this);
+    }
     this.granted();
   }
 
@@ -117,10 +155,20 @@ export class LockedKey implements Lock {
     const step = this.#steps[this.#current];
     if (step === undefined) return;
     if (this.wanted !== "exclusive") this.wanted = step.mode;
-    if (this.mode !== "exclusive" && this.mode !== step.mode)
-      return this.#runtime.turns.locks.want(this);
+    if (!this.#isGranted(step)) return this.#want(step);
+    this.owner!.setWaiting(this, false);
     if (this.grantedAt === Infinity) this.grantedAt = this.#runtime.expiryNow();
     step.begin();
+  }
+
+  #isGranted({ mode }: Step): boolean {
+    return this.mode === "exclusive" || this.mode === mode;
+  }
+
+  #want(step: Step): void {
+    this.#locks.want(this);
+    const isWaiting = this.#steps[this.#current] === step && !this.#isGranted(step);
+    if (isWaiting) this.owner!.setWaiting(this, true);
   }
 
   shed(): void {
@@ -130,7 +178,7 @@ export class LockedKey implements Lock {
 
   release(): void {
     this.#current = this.#steps.length;
-    this.#runtime.turns.locks.release(this);
+    this.#locks.release(this);
   }
 
   /** @throws LatticeError `unavailable` unless the key is still as the first call found it */
@@ -166,10 +214,24 @@ export class LockedKey implements Lock {
     step.commit = commit;
   }
 
-  /** Discards what the calls below a path have done. Returns false if another call has seen it. */
-  undo(path: string): boolean {
-    const isBelow = ({ user }: Step): boolean => user.path.startsWith(path);
-    const first = this.#steps.findIndex((step) => isBelow(step) && hasEffect(step));
+  /** Forgets the calls below some paths, which have ended without a change. Returns whether no call is left. */
+  forget(paths: ReadonlySet<string>): boolean {
+    const kept = this.#steps.filter(
+      (step, at) => at >= this.#current || hasEffect(step) || !isBelowAny(step.user.path, paths),
+    );
+    if (kept.length < this.#steps.length) {
+      this.#current -= this.#steps.length - kept.length;
+      this.#steps = kept;
+      this.#shown = undefined;
+      this.#shownCount = 0;
+    }
+    return kept.length === 0;
+  }
+
+  /** Discards what the calls below some paths have done. Returns false if another call has seen it. */
+  undo(paths: ReadonlySet<string>): boolean {
+    const isBelow = ({ user }: Step): boolean => isBelowAny(user.path, paths);
+    const first = this.#steps.findIndex((step) => hasEffect(step) && isBelow(step));
     if (first < 0) return true;
     if (!this.#steps.slice(first).every(isBelow)) return false;
     this.#steps.splice(first, this.#current - first);

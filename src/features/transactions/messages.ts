@@ -3,8 +3,16 @@ import type { LatticeError } from "../../model/error.ts";
 import type { EntityName, NodeId } from "../../model/ids.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
 import type { RequestName } from "../../runtime/operations.ts";
-import type { AskRequest, Finding, Probe } from "../../runtime/turns/ports.ts";
-import type { Rank } from "../../runtime/turns/transaction-part.ts";
+import type { Age } from "../../runtime/turns/age.ts";
+import type { AskRequest } from "../../runtime/turns/ports.ts";
+
+/** What decides between two attempts that want the same key. */
+export interface Rank extends Age {
+  /** Identifies the transaction across its attempts. */
+  readonly transaction: string;
+  /** The number of the attempt, counted from 1. */
+  readonly run: number;
+}
 
 /** What every call within a transaction knows about its attempt. */
 export interface Ticket extends Rank {
@@ -20,11 +28,20 @@ export function attemptIdOf(transaction: string, run: number): string {
 }
 
 /** A call within a transaction. The caller and number in its metadata serve only `ctx.callId`. */
-export interface PartRequest extends Pick<AskRequest, "operation" | "input" | "timeoutMs"> {
+export interface PartRequest extends Pick<
+  AskRequest,
+  "operation" | "input" | "timeoutMs" | "isForced"
+> {
   readonly ticket: Ticket;
   /** The call's place in the tree of its attempt, such as `2.1.`. It is a prefix of the calls below. */
   readonly path: string;
   readonly metadata: AskRequest["metadata"];
+  /** Whether a handler that has led to the call is wrapped in `transaction`. */
+  readonly isWrapped: boolean;
+  /** Whether the call reads a function that serves in a split, and does without a lock if there is no majority. */
+  readonly mayGoUnlocked: boolean;
+  /** The paths of the calls that the callers have given up so far (rule T10). */
+  readonly abandoned: readonly string[];
   /** Marks the query of a page, with its conditions, and the queries that it calls, without any. */
   readonly page: { readonly where?: unknown } | undefined;
 }
@@ -32,11 +49,32 @@ export interface PartRequest extends Pick<AskRequest, "operation" | "input" | "t
 /** Names what an attempt holds on a node. If the node loses that, a later branch has another id. */
 export type BranchName = readonly [node: NodeId, id: string];
 
-export type PartAnswer = { readonly branches: readonly BranchName[] } & (
-  | { readonly type: "ok"; readonly value: Uint8Array }
-  /** After `refused`, the call has left no change. After `failed`, the attempt cannot commit. */
-  | { readonly type: "refused" | "failed"; readonly error: LatticeError }
-  /** The query of a page has not run: the key no longer matches, or cannot be locked. */
+/** What a call has left behind, together with the calls below it. */
+export interface Footprint {
+  readonly branches: readonly BranchName[];
+  /** The paths of the calls that were given up. */
+  readonly abandoned: readonly string[];
+  /** The functions that have a changed key. */
+  readonly changed: readonly string[];
+  /** The functions whose guards are locked. */
+  readonly searched: readonly string[];
+}
+
+export const noFootprint: Footprint = { branches: [], abandoned: [], changed: [], searched: [] };
+
+export type PartAnswer = { readonly footprint: Footprint } & (
+  | {
+      readonly type: "ok";
+      readonly value: Uint8Array;
+      /** Whether the result may hold a time or a random number. */
+      readonly hasDrawn: boolean;
+    }
+  /**
+   * After `refused`, the call has left no change. After `failed`, the attempt can commit only if it
+   * abandons the call. After `fatal`, it cannot commit.
+   */
+  | { readonly type: "refused" | "failed" | "fatal"; readonly error: LatticeError }
+  /** A read has not run: the key no longer matches its page, or cannot be locked. */
   | { readonly type: "gone" | "unlocked" }
 );
 
@@ -60,27 +98,50 @@ export interface Prepared {
   readonly seen: readonly SeenPosition[];
 }
 
-/**
- * Why a branch turns to its coordinator. See `Contender` for the first two. `entangled` means that
- * parallel calls of the attempt depend on each other, and `poll` only asks whether it still runs.
- * `loose` reports that a called handler has left work running.
- */
-export type Conflict = "wound" | "die" | "entangled" | "poll" | "loose";
+/** What a branch tells its coordinator. */
+export type Report =
+  /** An older attempt wants one of its keys, or it has released them all since. */
+  | "wounded"
+  | "spared"
+  /** It has begun to wait for a lock, or waits no longer. */
+  | "waits"
+  | "goes on"
+  /** Parallel calls of the attempt have seen each other's changes, and one has to be undone. */
+  | "entangled"
+  /** A called handler has left work running. */
+  | "loose"
+  /** It only asks whether the attempt still runs. */
+  | "poll"
+  /** A call waits for this key, which a parallel call uses while it calls others. */
+  | { readonly crossing: EntityName };
+
+type Paths = readonly [attempt: string, paths: readonly string[]];
 
 export const prepareRequest: RequestName<Preparation, Prepared> = "(tx-prepare)";
-/** Undoes the calls below a path, and returns whether that was possible. */
-export const undoRequest: RequestName<readonly [attempt: string, path: string], boolean> =
-  "(tx-undo)";
+/** Undoes the calls below some paths, and returns whether that was possible. */
+export const undoRequest: RequestName<Paths, boolean> = "(tx-undo)";
+/** Like `undoRequest`, for calls that may still run or arrive. */
+export const abandonRequest: RequestName<Paths, boolean> = "(tx-abandon)";
+/** Releases the keys that only the calls below some paths have used. Nothing depends on its arrival. */
+export const releaseRequest: RequestName<Paths, boolean> = "(tx-release)";
 /** Tells a node that an attempt will never commit. Nothing depends on its arrival. */
 export const abortRequest: RequestName<string, null> = "(tx-abort)";
+/** Tells a node that an attempt has committed, and needs no branch that its abandoned calls have left. */
+export const dropRequest: RequestName<string, null> = "(tx-drop)";
 /** Returns whether the attempt is still running afterwards. */
-export const conflictRequest: RequestName<readonly [attempt: string, Conflict], boolean> =
-  "(tx-conflict)";
-/** Has a coordinator pass a probe for deadlocks along the open calls of an attempt. */
-export const followRequest: RequestName<readonly [attempt: string, Probe], Finding> = "(tx-follow)";
+export const reportRequest: RequestName<readonly [attempt: string, Report], boolean> =
+  "(tx-report)";
 
 export const callOperation = "(tx-call)";
 /** Makes a key apply the intent of an attempt. */
 export const applyOperation = "(tx-apply)";
 /** Asks a root whether an attempt is certain never to commit. */
 export const outcomeOperation = "(tx-outcome)";
+
+/** The function name of the keys that guard searches (rule T12). It has no definition, and its keys no state. */
+export const guardFunction = "latticework.guard";
+/** The operations that do nothing but lock a guard. */
+export const guardOperations = {
+  shared: "(guard-shared)",
+  exclusive: "(guard-exclusive)",
+} as const;

@@ -1,42 +1,55 @@
 /** One call within a transaction, on the node that runs it: it locks its key, and then takes a turn. */
-import { noop } from "../../model/empty.ts";
 import { isCutShort, LatticeError, refusalCodes } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { warnOnce } from "../../runtime/diagnostics/warn-once.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import { firstFinding } from "../../runtime/turns/deadlock-detector.ts";
-import type { Ask, Finding, Probe, TurnOutcome } from "../../runtime/turns/ports.ts";
-import type { CalledPart, LockMode } from "../../runtime/turns/transaction-part.ts";
+import type { Ask, TurnOutcome } from "../../runtime/turns/ports.ts";
+import type { CalledPart, LockMode } from "../../runtime/turns/transactor.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { ownTurn } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Branch } from "./branch.ts";
-import { excess, locksLost, servesSplit, usedBothWays } from "./failures.ts";
-import { betweenTurns } from "./led-keys.ts";
+import { excess, locksLost, usedBothWays } from "./failures.ts";
+import { betweenTurns, safeAcks } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
 import {
-  conflictRequest,
+  abandonRequest,
+  guardFunction,
+  guardOperations,
+  noFootprint,
+  reportRequest,
   undoRequest,
+  type Footprint,
   type PartAnswer,
   type PartRequest,
   type Ticket,
 } from "./messages.ts";
+import { addNew } from "./reach.ts";
 import type { Services } from "./services.ts";
 import { TurnCalls, type CallingPart } from "./turn-calls.ts";
+import { stricterAcks } from "../../model/acks.ts";
+import { noBytes, noop } from "../../model/empty.ts";
+import type { Prelude } from "../../runtime/hooks.ts";
+import { isFinal } from "../../runtime/outbox/redelivery.ts";
+import { isOfExpiry } from "../../runtime/turns/age.ts";
+import { mayCross } from "./call-paths.ts";
+import { changedByEarlierRun } from "./earlier-runs.ts";
+import { runPrelude } from "./preludes.ts";
 
 const tellMs = 1_000;
+/** How often a call has the `onExpire` of its key run, before it fails because that is still due. */
+const preludesMax = 3;
 const pageLimitWarning =
   `a transaction's pages have read more than ${limits.calledKeysMax} keys of one node, and the others ` +
   "are read without a lock: split the transaction";
 
 export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   readonly isRoot = false;
-  /** Most called handlers are synchronous. If one leaves work behind all the same, `cutOff` tells. */
-  readonly mayEndAtOnce = true;
   readonly ticket: Ticket;
   readonly path: string;
   readonly deadlineAt: number;
+  callsPath: string;
   isCalling = false;
   readonly #services: Services;
   readonly #address: EntityAddress;
@@ -56,6 +69,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   #runsAgain = false;
   #isSkipped = false;
   #hasSucceeded = false;
+  #prelude: Prelude | undefined = undefined;
+  #preludeCount = 0;
 
   constructor(
     services: Services,
@@ -68,7 +83,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     this.#request = request;
     this.#done = done;
     this.ticket = request.ticket;
-    this.path = request.path;
+    this.path = this.callsPath = request.path;
     this.deadlineAt = services.runtime.platform.clock.now() + request.timeoutMs;
   }
 
@@ -84,6 +99,10 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     return this.#request.page !== undefined;
   }
 
+  get abandoned(): readonly string[] {
+    return this.#request.abandoned;
+  }
+
   get where(): unknown {
     return this.#request.page?.where;
   }
@@ -93,7 +112,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
       const mode = this.#modeNeeded();
       this.#awaitedCount = 1;
       if (mode === "none" || this.#lock(mode)) this.#goOn();
-      else this.#answer({ type: "unlocked", branches: this.#branches() });
+      else this.#answer({ type: "unlocked", footprint: this.#footprint() });
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.#fail(error);
@@ -104,6 +123,9 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   /** Asks for the lock of the called key. Returns false if a page must do without it. */
   #lock(mode: LockMode): boolean {
     const branch = (this.#branch = this.#services.branches.of(this.ticket));
+    const { runtime } = this.#services;
+    const isUndone = this.abandoned.length === 0 || branch.abandon(this.abandoned) === true;
+    if (!isUndone || branch.isAbandoned(this.path)) throw locksLost();
     branch.calls.add(this);
     const known = branch.keys.get(this.#address.name);
     if (known?.isBeingRead === true && mode === "shared" && this.#isUsedByCaller(known)) {
@@ -114,8 +136,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
       ? this.#isUsedByCaller(known)
       : branch.pageKeys.size >= limits.calledKeysMax;
     if (this.isOfPage && isRefused) {
-      const { logger } = this.#services.runtime.platform;
-      if (!known) warnOnce(logger, this.#address.functionName, pageLimitWarning);
+      if (!known) warnOnce(runtime.platform.logger, this.#address.functionName, pageLimitWarning);
       return false;
     }
     const key = branch.keyAt(this.#address);
@@ -131,11 +152,13 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
 
   #modeNeeded(): LockMode {
     const { operation } = this.#request;
-    if (isInternalName(operation)) return "exclusive";
+    if (isInternalName(operation))
+      return operation === guardOperations.shared ? "shared" : "exclusive";
     const { registry } = this.#services.runtime;
     const { isQuery, function: of } = registry.operation(this.#address.functionName, operation);
     if (of.isStateless) return "none";
-    if (of.settings.whenSplit !== "refuse") throw servesSplit(of.name);
+    // A deploy has changed the function, and the caller must learn of that first.
+    if (of.settings.autonomous) throw locksLost();
     return isQuery ? "shared" : "exclusive";
   }
 
@@ -144,7 +167,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     if (!this.isOfPage) this.#branch!.pageKeys.delete(key);
     // Another call of this transaction holds the key, and awaits calls of its own. If one of those
     // needs a key that this call's callers hold, both would wait forever.
-    if (key.user?.isCalling === true) this.#branch!.giveWay("entangled");
+    const { user } = key;
+    if (user?.isCalling === true && mayCross(this.path, user.path)) this.#reportCrossing(key);
     // A coordinator on this node ends the attempt at once, and its locks with it.
     if (this.#branch!.isDropped) throw locksLost();
     this.#keys.push(key);
@@ -158,6 +182,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const { operation, input, metadata } = this.#request;
     this.#awaitedCount = 1;
     this.#runsAgain = this.isCalling = false;
+    if (this.#address.functionName === guardFunction) return this.#succeed(noBytes);
     const request = ownTurn({
       address: this.#address,
       operation,
@@ -167,13 +192,28 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
       deadlineAt: this.deadlineAt,
       settle: (outcome) => this.#ended(outcome),
     });
-    turns.submit(request, (turn) => {
-      this.#turn = turn;
-      const reached = this.#calls?.branches ?? [];
-      this.#calls = new TurnCalls(this.#services, turn, this);
-      for (const branch of reached) this.#calls.note(branch);
-      return this;
-    });
+    turns.submit(request, (turn) => this.#take(turn));
+  }
+
+  #take(turn: Turn): this {
+    const before = this.#calls?.reach;
+    const calls = new TurnCalls(this.#services, turn, this, this.#request.isWrapped);
+    if (before !== undefined) {
+      const { branches, abandoned } = before;
+      calls.reach.add(this.path, { ...noFootprint, branches, abandoned });
+      // The paths of the first run may have been abandoned.
+      this.callsPath += "0.";
+    }
+    [this.#turn, this.#calls] = [turn, calls];
+    const { acks, strictAcks } = turn.operation.function.settings;
+    // The root's call decides how many copies are needed, unless this function asks for more.
+    if (acks === undefined && !strictAcks && turn.acks !== "durable") turn.acks = 1;
+    if (calls.isWrapped && this.#branch !== undefined)
+      this.#branch.acks = stricterAcks(
+        this.#branch.acks,
+        safeAcks(this.#services.runtime, this.#address),
+      );
+    return this;
   }
 
   run(code: () => unknown): unknown {
@@ -181,12 +221,20 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const mode = this.#modeNeeded();
     const held = this.lock?.mode ?? "none";
     if (held !== mode && held !== "exclusive") throw locksLost();
-    return this.calls.run(code);
+    const earlier = this.#request.isForced
+      ? undefined
+      : changedByEarlierRun(this.#turn!, this.ticket.root);
+    if (earlier !== undefined) throw this.calls.doomForGood(earlier);
+    return this.calls.runFirstStep(code);
   }
 
   beforeCall(): void {
     this.isCalling = true;
-    if (this.#keys.some((key) => key.hasLine)) this.#branch!.giveWay("entangled");
+    for (const key of this.#keys) if (key.hasCrossingLine) this.#reportCrossing(key);
+  }
+
+  #reportCrossing({ address }: LockedKey): void {
+    void this.#branch!.report({ crossing: address.name });
   }
 
   /** If the lock is not free, the turn fails, and runs again once the call has it. */
@@ -203,12 +251,16 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     this.#isSkipped = true;
   }
 
+  needsPrelude(prelude: Prelude): void {
+    this.#prelude = prelude;
+  }
+
   /** Makes the attempt fail, unless its root has decided before it hears of this. */
   cutOff(): void {
     if (!this.#hasSucceeded) return;
     const { requests } = this.#services.runtime;
     const { coordinator, id } = this.ticket;
-    requests.ask(coordinator, conflictRequest, [id, "loose"], { timeoutMs: tellMs }).catch(noop);
+    requests.ask(coordinator, reportRequest, [id, "loose"], { timeoutMs: tellMs }).catch(noop);
   }
 
   afterCommit(run: () => void): void {
@@ -220,28 +272,72 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     if (outcome.type === "ok") return this.#succeed(outcome.value);
     const calls = this.#calls;
     const error = ownTurnError(outcome);
-    const isRefusal = this.isOfPage
-      ? !isCutShort(error)
-      : refusalCodes.some((code) => code === error.code);
-    if (!(isRefusal || this.#runsAgain) || calls === undefined || calls.failure !== undefined)
+    if (this.#mayRunPrelude) void this.#runPrelude(this.#prelude!);
+    else if (calls?.isFatal === true)
+      this.#answer({ type: "fatal", error: calls.failure!, footprint: this.#footprint() });
+    else if (
+      !(this.#isRefusal(error) || this.#runsAgain) ||
+      calls === undefined ||
+      calls.failure !== undefined
+    )
       this.#fail(error);
-    else if (calls.isEmpty) this.#undone(error);
+    else if (calls.reach.changed.length === 0) this.#undone(error);
     else void this.#undo(error);
+  }
+
+  /** Whether the caller can go on after an error, once the calls below this one are undone. */
+  #isRefusal(error: LatticeError): boolean {
+    if (this.isOfPage) return !isCutShort(error);
+    return this.#request.isWrapped
+      ? refusalCodes.some((code) => code === error.code)
+      : isFinal(error);
+  }
+
+  /**
+   * Whether the key's `onExpire` is due, and the lock can be given back for it because nothing else has used
+   * the key. Another `onExpire` fails instead, because the two could be waiting for each other.
+   */
+  get #mayRunPrelude(): boolean {
+    if (this.#prelude === undefined || this.#preludeCount === preludesMax) return false;
+    return this.#keys[0]!.userCount === 1 && !isOfExpiry(this.ticket);
+  }
+
+  async #runPrelude(prelude: Prelude): Promise<void> {
+    const { runtime } = this.#services;
+    const branch = this.#branch!;
+    this.#prelude = undefined;
+    this.#preludeCount += 1;
+    branch.letGo(this.#keys.pop()!);
+    branch.setWaiting(this, true);
+    const error = await runPrelude(runtime, this.#address, prelude);
+    betweenTurns(runtime, () => {
+      branch.setWaiting(this, false);
+      if (error !== undefined) this.#fail(error);
+      else if (this.#done !== undefined) this.start();
+    });
   }
 
   #undone(error: LatticeError): void {
     if (this.#runsAgain) this.#goOn();
-    else this.#answer({ type: "refused", error, branches: this.#branches() });
+    else this.#answer({ type: "refused", error, footprint: { ...this.#footprint(), changed: [] } });
   }
 
   #succeed(value: Uint8Array): void {
-    const branch = this.#branch;
+    const [branch, turn] = [this.#branch, this.#turn];
     const error = branch && excess(branch.keys.size - branch.pageKeys.size, branch.bytes);
-    const branches = this.#branches();
+    const footprint = this.#footprint();
+    if (turn !== undefined && (turn.answer?.hasCommit === true || turn.hasAfterCommit))
+      addNew(
+        footprint.changed,
+        [turn, ...(turn.joined ?? [])].map(({ operation }) => operation.function.name),
+      );
     this.#hasSucceeded = error === undefined;
-    if (error === undefined)
-      this.#answer(this.#isSkipped ? { type: "gone", branches } : { type: "ok", value, branches });
-    else this.#fail(error);
+    const hasDrawn = turn?.hasDrawn === true && value.length > 0;
+    if (error !== undefined) this.#answer({ type: "fatal", error, footprint });
+    else
+      this.#answer(
+        this.#isSkipped ? { type: "gone", footprint } : { type: "ok", value, hasDrawn, footprint },
+      );
   }
 
   /** Undoes what a call has called, before it is refused or runs again. */
@@ -249,9 +345,9 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const { runtime } = this.#services;
     const timeoutMs = this.deadlineAt - runtime.platform.clock.now();
     const answers = await Promise.all(
-      this.calls.branches.map(([node]) =>
+      this.calls.reach.branches.map(([node]) =>
         runtime.requests
-          .ask(node, undoRequest, [this.ticket.id, this.path], { timeoutMs })
+          .ask(node, undoRequest, [this.ticket.id, [this.path]], { timeoutMs })
           .catch(() => false),
       ),
     );
@@ -261,13 +357,19 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     });
   }
 
-  #branches(): PartAnswer["branches"] {
-    const below = this.#calls?.branches ?? [];
-    return this.#branch === undefined ? below : [this.#branch.name, ...below];
+  #footprint(): Footprint & { readonly changed: string[] } {
+    const { branches, abandoned, changed, searched } = this.#calls?.reach ?? noFootprint;
+    const { functionName, key } = this.#address;
+    return {
+      branches: this.#branch === undefined ? branches : [this.#branch.name, ...branches],
+      abandoned,
+      changed: [...changed],
+      searched: functionName === guardFunction ? [key] : searched,
+    };
   }
 
   #fail(error: LatticeError): void {
-    this.#answer({ type: "failed", error, branches: this.#branches() });
+    this.#answer({ type: "failed", error, footprint: this.#footprint() });
   }
 
   #answer(answer: PartAnswer): void {
@@ -275,37 +377,32 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     if (done === undefined) return;
     this.#done = undefined;
     this.#branch?.calls.delete(this);
-    // The answer may start the next call of this key at once, which must not count as entangled.
+    // The answer may start the next call of this key at once, which must not count as crossing.
     this.isCalling = false;
+    this.#turn?.cancel();
     done(answer);
-    // A call that fails while it waits for a lock cannot pass the key on.
-    if (this.#awaitedCount === 1) for (const key of this.#keys) key.leave();
-    else betweenTurns(this.#services.runtime, () => this.#branch?.drop());
+    if (this.#branch?.isDropped === false) for (const key of this.#keys) key.leave(this);
+    if (answer.type === "failed" && !this.#request.isWrapped) this.#abandon(answer.footprint);
   }
 
-  follow(probe: Probe): Promise<Finding> {
-    const { deadlockDetector } = this.#services.runtime.turns;
-    const waits = this.#keys.map((key) => deadlockDetector.followLock(key, probe));
-    return firstFinding([...waits, this.#turn?.follow(probe) ?? null]);
+  /** Frees the keys of a call that has failed, because its caller may go on for long, and never learn of them. */
+  #abandon({ branches }: Footprint): void {
+    const { requests } = this.#services.runtime;
+    const input = [this.ticket.id, [this.path]] as const;
+    for (const [node] of branches)
+      requests.ask(node, abandonRequest, input, { timeoutMs: tellMs }).catch(noop);
   }
 
   refuse(error: LatticeError): void {
     this.cancel(error);
   }
 
-  /** Ends the call because its caller has given up, and so has its attempt. */
+  /** Ends the call because its caller has given up. */
   cancel(error: LatticeError): void {
-    betweenTurns(this.#services.runtime, () => {
-      if (this.#done === undefined) return;
-      this.abort(error);
-      this.#branch?.drop();
-    });
+    betweenTurns(this.#services.runtime, () => this.#fail(error));
   }
 
-  abort(error = locksLost()): void {
-    const done = this.#done;
-    this.#done = undefined;
-    this.#turn?.cancel();
-    done?.({ type: "failed", error, branches: this.#branches() });
+  abort(): void {
+    this.#fail(locksLost());
   }
 }

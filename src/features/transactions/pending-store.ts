@@ -14,7 +14,7 @@ const atOnce: Confirmation = { type: "ok", copies: 1, synced: false, degraded: f
 
 export function pendingStore(runtime: Runtime): Store {
   const { store, turns } = runtime;
-  const keyOf = (name: string) => turns.locks.exclusiveOn(name) as LockedKey | undefined;
+  const keyOf = (name: string) => turns.queues.get(name)?.exclusiveLock as LockedKey | undefined;
   const keep = (commits: readonly StateCommit[], acks: Acks, turn: Confirmed): void => {
     for (const commit of commits) {
       const key = keyOf(commit.entity)!;

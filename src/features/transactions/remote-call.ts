@@ -10,11 +10,12 @@ import { failureOf } from "../../runtime/calls/served-call.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { InternalOperation } from "../../runtime/operations.ts";
 import type { Ask, AskRequest } from "../../runtime/turns/ports.ts";
-import type { CallMessage } from "../../wire/messages.ts";
+import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
 import { locksLost, notLed } from "./failures.ts";
 import {
   attemptIdOf,
   callOperation,
+  noFootprint,
   type BranchName,
   type PartAnswer,
   type PartRequest,
@@ -23,19 +24,29 @@ import type { Services } from "./services.ts";
 
 type RequestTuple = readonly [
   ticket: readonly [transaction: string, run: number, coordinator: string, root: string],
-  flags: readonly [isNested: boolean, isSerial: boolean],
+  flags: readonly [
+    isSerial: boolean,
+    isWrapped: boolean,
+    isForced: boolean,
+    mayGoUnlocked: boolean,
+  ],
   name: readonly [caller: string, number: number, path: string],
   path: string,
   operation: string,
   input: Uint8Array,
+  abandoned: readonly string[],
   page?: { readonly where?: Value },
 ];
 
 type ErrorTuple = readonly [ErrorCode, message: string, ErrorDetails];
 type AnswerTuple = readonly [
   PartAnswer["type"],
-  readonly BranchName[],
-  Uint8Array | ErrorTuple | null,
+  result: Uint8Array | ErrorTuple | null,
+  hasDrawn: boolean,
+  branches: readonly BranchName[],
+  abandoned: readonly string[],
+  changed: readonly string[],
+  searched: readonly string[],
 ];
 
 export function callRemotely(
@@ -60,7 +71,8 @@ export function callRemotely(
     signal,
     (end) => {
       if (end.type === "ok") done(answerOf(values.decode(end.value) as AnswerTuple));
-      else done({ type: "failed", error: withoutEffect(end.error, request), branches: [] });
+      else
+        done({ type: "failed", error: withoutEffect(end.error, request), footprint: noFootprint });
     },
     call,
   );
@@ -83,54 +95,81 @@ export function serveRemoteCalls(services: Services): InternalOperation {
     runsOn: "key",
     serve: (call, address, origin) => {
       const { id } = call;
-      if (!partitions.isPrimary(address.partition)) {
-        origin.done(id);
-        origin.answer(failureOf(id, notLed(address.name), self));
-        return undefined;
-      }
       const request = requestOf(values.decode(call.input) as RequestTuple, call);
       let isOver = false as boolean;
-      const served = services.serve(address, request, (answer) => {
+      const end = (message: ReplyMessage | FailureMessage): undefined => {
         isOver = true;
-        const value = values.encode([answer.type, answer.branches, resultOf(answer)]);
         origin.done(id);
-        origin.answer({ ...emptyReply(id, self), value });
-      });
+        origin.answer(message);
+      };
+      const reply = (answer: PartAnswer): undefined =>
+        end({ ...emptyReply(id, self), value: values.encode(tupleOfAnswer(answer)) });
+      if (!partitions.isPrimary(address.partition)) {
+        return request.mayGoUnlocked && partitions.isServing(address.partition)
+          ? reply({ type: "unlocked", footprint: noFootprint })
+          : end(failureOf(id, notLed(address.name), self));
+      }
+      const served = services.serve(address, request, reply);
       if (isOver) return undefined;
       return {
         // A caller on this node must first fail with its own reason.
         cancel: () => scheduler.defer(() => served.cancel(locksLost())),
-        follow: (probe) => served.follow?.(probe) ?? null,
       };
     },
   };
 }
 
-function tupleOf({ ticket, metadata, path, operation, input, page }: PartRequest): Value {
+function tupleOf(request: PartRequest): Value {
+  const { ticket, metadata, path, operation, input, abandoned, page } = request;
   const tuple = [
     [ticket.transaction, ticket.run, ticket.coordinator, ticket.root],
-    [ticket.isNested, ticket.isSerial],
+    [ticket.isSerial, request.isWrapped, request.isForced, request.mayGoUnlocked],
     [metadata.caller, metadata.number, metadata.path],
     path,
     operation,
     input,
+    abandoned,
   ] as const satisfies RequestTuple;
   return page === undefined ? tuple : [...tuple, page as Value];
 }
 
 function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
-  const [[transaction, run, coordinator, root], flags, name, path, operation, input, page] = tuple;
-  const [isNested, isSerial] = flags;
+  const [
+    [transaction, run, coordinator, root],
+    flags,
+    name,
+    path,
+    operation,
+    input,
+    abandoned,
+    page,
+  ] = tuple;
+  const [isSerial, isWrapped, isForced, mayGoUnlocked] = flags;
   const metadata = { ...call.metadata, caller: name[0], number: name[1], path: name[2] };
   const { ageTime, ageId } = metadata;
   const id = attemptIdOf(transaction, run);
-  const ticket = { id, transaction, run, coordinator, root, ageTime, ageId, isNested, isSerial };
-  return { ticket, path, operation, input, metadata, timeoutMs: call.timeoutMs, page };
+  const ticket = { id, transaction, run, coordinator, root, ageTime, ageId, isSerial };
+  const { timeoutMs } = call;
+  return {
+    ticket,
+    path,
+    operation,
+    input,
+    metadata,
+    timeoutMs,
+    isWrapped,
+    isForced,
+    mayGoUnlocked,
+    abandoned,
+    page,
+  };
 }
 
-function resultOf(answer: PartAnswer): Value {
-  if (answer.type === "ok") return answer.value;
-  return "error" in answer ? tupleOfError(answer.error) : null;
+function tupleOfAnswer(answer: PartAnswer): Value {
+  const { branches, abandoned, changed, searched } = answer.footprint;
+  const isOk = answer.type === "ok";
+  const result = isOk ? answer.value : "error" in answer ? tupleOfError(answer.error) : null;
+  return [answer.type, result, isOk && answer.hasDrawn, branches, abandoned, changed, searched];
 }
 
 function tupleOfError(error: LatticeError): Value {
@@ -140,8 +179,10 @@ function tupleOfError(error: LatticeError): Value {
   return [code, message, Object.fromEntries(present)] satisfies ErrorTuple as Value;
 }
 
-function answerOf([type, branches, result]: AnswerTuple): PartAnswer {
-  if (type === "ok") return { type, branches, value: result as Uint8Array };
-  if (type === "gone" || type === "unlocked") return { type, branches };
-  return { type, branches, error: new LatticeError(...(result as ErrorTuple)) };
+function answerOf(tuple: AnswerTuple): PartAnswer {
+  const [type, result, hasDrawn, branches, abandoned, changed, searched] = tuple;
+  const footprint = { branches, abandoned, changed, searched };
+  if (type === "ok") return { type, footprint, value: result as Uint8Array, hasDrawn };
+  if (type === "gone" || type === "unlocked") return { type, footprint };
+  return { type, footprint, error: new LatticeError(...(result as ErrorTuple)) };
 }

@@ -5,7 +5,7 @@
 import { noop } from "../../model/empty.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { LockMode } from "../../runtime/turns/transaction-part.ts";
+import type { LockMode } from "../../runtime/turns/transactor.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Branch } from "./branch.ts";
 import { locksLost, usedBothWays } from "./failures.ts";
@@ -45,10 +45,9 @@ export class RootKeys implements KeyUser {
     if (!this.keys.includes(key)) {
       if (key.isWritten || key.user !== undefined) throw usedBothWays(address.name);
       this.keys.push(key);
-      this.#turn.awaitedLocks = this.keys;
       this.#awaitedCount += 1;
       key.enter(this, mode, () => {
-        if (mode === "shared") key.leave();
+        if (mode === "shared") key.leave(this);
         if (--this.#awaitedCount === 0) this.onLocked();
       });
     }

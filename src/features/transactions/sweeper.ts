@@ -9,6 +9,7 @@ import { Branches } from "./branches.ts";
 import { Decisions } from "./decisions.ts";
 import { Intents } from "./intents.ts";
 import { betweenTurns, openLed } from "./led-keys.ts";
+import { KeyLocks } from "./key-locks.ts";
 
 const sweepEveryMs = 100;
 /** A key that has waited this long is reported to operators. */
@@ -26,8 +27,9 @@ export class Sweeper {
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
-    this.intents = new Intents(runtime, this.#sweepSoon);
-    this.branches = new Branches(runtime, this.intents, this.#sweepSoon);
+    const locks = new KeyLocks(runtime);
+    this.intents = new Intents(runtime, locks, this.#sweepSoon);
+    this.branches = new Branches(runtime, locks, this.intents, this.#sweepSoon);
     this.decisions = new Decisions(runtime, this.intents, this.#sweepSoon);
   }
 

@@ -1,8 +1,8 @@
 /** Wins the claim keys of values for a running turn, which may then commit those values. */
 import { plainMetadata } from "../../model/call-metadata.ts";
 import type { LatticeError } from "../../model/error.ts";
-import { ask, giveAge } from "../../runtime/context/ask.ts";
-import { chainFrom } from "../../runtime/context/call-chain.ts";
+import { ask } from "../../runtime/context/ask.ts";
+import { chainFrom } from "../../runtime/turns/call-chain.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { accidental } from "../../runtime/turns/deliberate-refusal.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
@@ -47,7 +47,7 @@ async function win(turn: Turn, runtime: Runtime, id: string, name: string): Prom
     let standing = await request(asking, rival.candidate, "(claim-peek)", id);
     if (
       standing === "free" &&
-      turn.part !== undefined &&
+      !turn.operation.isInternal &&
       !chainFrom(turn).includes(rival.candidate)
     )
       standing = await checkUnderLock(turn, runtime, id, rival);
@@ -68,7 +68,7 @@ function checkUnderLock(
   return ask(turn, runtime, { ...call, ...splitEntityName(rival.candidate) }) as Promise<Standing>;
 }
 
-/** Waits in the rival's queue like a call of `ctx.get`, so a deadlock ends in the same way. */
+/** Checks the rival in a turn of its own. That fails with `aborted` if the rival is busy, so nothing deadlocks. */
 async function contest(
   turn: Turn,
   runtime: Runtime,
@@ -85,15 +85,11 @@ async function contest(
     review(runtime, id, rival);
     throw contended();
   }
-  giveAge(turn, runtime);
-  const { deadlineAt, ageTime, ageId } = turn;
-  const open = turn.beginAsk();
-  const asking = { runtime, deadlineAt, metadata: { chain, ageTime, ageId }, open };
-  try {
-    return await request(asking, rival.candidate, "(claim-contest)", id);
-  } finally {
-    turn.endAsk(open);
-  }
+  const asking = { runtime, deadlineAt: turn.deadlineAt, metadata: { chain } };
+  return request(asking, rival.candidate, "(claim-contest)", id).catch((error: unknown) => {
+    review(runtime, id, rival, "(claim-contest)");
+    throw error;
+  });
 }
 
 function taken(turn: Turn, { turns }: Runtime, name: string): LatticeError {

@@ -73,7 +73,7 @@ async function checkLocked(turn: Turn, runtime: Runtime): Promise<Standing> {
 
 /** Whether the transaction that has locked a key has claimed or freed a value for it. */
 function isChangedUnderLock({ turns }: Runtime, name: EntityName, id: string): boolean {
-  return (turns.locks.exclusiveOn(name)?.commits ?? [])
+  return (turns.queues.get(name)?.exclusiveLock?.commits ?? [])
     .flatMap(({ operations }) => operations)
     .some((one) => "path" in one && one.path[0] === claimsField && one.path[1] === id);
 }

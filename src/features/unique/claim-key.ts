@@ -44,9 +44,14 @@ export function claimKeyOperations(runtime: Runtime): Record<string, TurnOperati
 }
 
 /** Asks a pointer's candidate in the background, and deletes the claim key if the value is free. */
-export function review(runtime: Runtime, id: string, { candidate, ticket }: Pointer): void {
+export function review(
+  runtime: Runtime,
+  id: string,
+  { candidate, ticket }: Pointer,
+  check: "(claim-check)" | "(claim-contest)" = "(claim-check)",
+): void {
   const asking = { runtime, deadlineAt: runtime.platform.clock.now() + limits.deadlineMsDefault };
-  request(asking, candidate, "(claim-check)", id)
+  request(asking, candidate, check, id)
     .then((standing) =>
       request(asking, claimKeyOf(id), "(claim-settle)", { ticket, isFree: standing === "free" }),
     )

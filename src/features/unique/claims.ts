@@ -5,7 +5,7 @@ import { DataError } from "../../model/data-error.ts";
 import { entityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { unpairedSurrogateAt } from "../../model/names.ts";
-import { idOf } from "../../runtime/context/call-id.ts";
+import { idOf } from "../../runtime/context/id-of.ts";
 import { winner } from "../../state/crdt/cell-entry.ts";
 import { asCell, asDict } from "../../state/crdt/dict-node.ts";
 import { claimsField } from "../../state/crdt/field-tag.ts";

@@ -3,7 +3,7 @@ import type { AnyFunction } from "../../definition/function-definition.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { holderOperation } from "../../model/readings.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
+import { active, checkEnd, reaching, writing } from "../../runtime/context/member-checks.ts";
 import type { Feature } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { candidateOperations, reportFreed } from "./candidate.ts";
@@ -29,7 +29,10 @@ export const uniqueFeature: Feature = (runtime) => {
         (turn) =>
         (name: string, value: unknown, ...extra: unknown[]) => {
           checkEnd("claim", value, extra, "pass several values as an array");
-          return (claiming.get(writing(turn, "claim")) ?? begin(turn)).claim(name, value);
+          return (claiming.get(reaching(writing(turn, "claim"), "claim")) ?? begin(turn)).claim(
+            name,
+            value,
+          );
         },
       holderOf: (turn) => (definition: AnyFunction, name: string, value: unknown) => {
         const id = claimIdOf(runtime.registry.nameOf(definition), name, value);
@@ -41,9 +44,6 @@ export const uniqueFeature: Feature = (runtime) => {
       ...candidateOperations(runtime, (key, id) => running.get(key)?.includes(id) === true),
       [holderOperation]: lookupOperation(runtime),
     },
-    beforeCommit: (turn) => {
-      claiming.get(turn)?.checkAwaited();
-      reportFreed(turn, runtime);
-    },
+    beforeCommit: (turn) => reportFreed(turn, runtime),
   };
 };

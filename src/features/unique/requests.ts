@@ -7,7 +7,7 @@ import { limits } from "../../model/limits.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { OpenAsk, Turn } from "../../runtime/turns/turn.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Bid, Pointer, Standing } from "./rules.ts";
 
 export interface Requests {
@@ -32,8 +32,6 @@ export interface Asking {
   /** When whoever waits for the answer gives up, on the monotonic clock. */
   readonly deadlineAt: number;
   readonly metadata?: Partial<CallMetadata>;
-  /** Receives the call, so that the search for deadlocks can follow it. */
-  readonly open?: OpenAsk;
   /** Adds the positions that the answer reflects to a session. */
   readonly noteSeen?: ((seen: readonly SeenPosition[]) => void) | undefined;
 }
@@ -42,7 +40,7 @@ export interface Asking {
 const marginMs = 500;
 
 export function request<N extends keyof Requests>(
-  { runtime: { caller, values, platform }, deadlineAt, metadata, noteSeen, open }: Asking,
+  { runtime: { caller, values, platform }, deadlineAt, metadata, noteSeen }: Asking,
   target: EntityName,
   operation: N,
   input: Parameters<Requests[N]>[0],
@@ -65,12 +63,11 @@ export function request<N extends keyof Requests>(
     session: undefined,
   } as const;
   return new Promise((resolve, reject) => {
-    const made = caller.call(call, (end) => {
+    caller.call(call, (end) => {
       if (end.type !== "ok") return reject(anonymous(end.error));
       if (end.seen !== undefined) noteSeen?.(end.seen);
       resolve(values.decode(end.value) as ReturnType<Requests[N]>);
     });
-    if (open !== undefined) open.call = made;
   });
 }
 

@@ -2,7 +2,6 @@
 import { DataError } from "../../model/data-error.ts";
 import { TurnPromise } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { acquire } from "./acquire.ts";
 import { needsMajority } from "./candidate.ts";
@@ -13,9 +12,6 @@ export class TurnClaims {
   readonly #runtime: Runtime;
   /** The claims that are under way, by name. */
   readonly #open = new Map<string, TurnPromise<void>>();
-  /** The claims that were being awaited when another failed. `Promise.all` leaves those behind. */
-  readonly #leftBehind = new Set<TurnPromise<void>>();
-  readonly #failed: TurnPromise<void>[] = [];
   /** The values of the claims that are under way, by name. */
   readonly #wanted = new Map<string, Claims>();
 
@@ -43,14 +39,6 @@ export class TurnClaims {
     return isWanted || this.#turn.draft!.claims.has(id);
   }
 
-  /** Fails a turn that would commit without knowing that its claims have succeeded. */
-  checkAwaited(): void {
-    const isPending = [...this.#open.values()].some((one) => !this.#leftBehind.has(one));
-    if (!isPending && this.#failed.every((one) => one.isAwaited)) return;
-    const what = `the handler did not wait for ctx.claim; ${nothing}: write await ctx.claim(…)`;
-    throw turnError(this.#turn, "invalid_argument", what);
-  }
-
   #acquire(name: string, claims: Claims): Promise<void> {
     const turn = this.#turn;
     const origin = { turn, platform: this.#runtime.platform, what: "ctx.claim" };
@@ -64,19 +52,12 @@ export class TurnClaims {
         })
         .catch((error: unknown) => {
           this.#open.delete(name);
-          this.#noteFailure(promise);
           reject(error, { isHarmless: turn.isRevoked });
         });
     });
     this.#open.set(name, promise);
     this.#wanted.set(name, claims);
     return promise;
-  }
-
-  #noteFailure(failed: TurnPromise<void>): void {
-    this.#failed.push(failed);
-    if (this.#leftBehind.has(failed)) return;
-    for (const one of this.#open.values()) if (one.isAwaited) this.#leftBehind.add(one);
   }
 
   #write(name: string, claims: Claims): void {

@@ -26,7 +26,7 @@ import { denial, isGrantedForPrefix } from "../../model/principal.ts";
 import type { Value } from "../../model/value.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { builtInFunctions } from "../../node/undefined-functions.ts";
-import { idOf } from "../../runtime/context/call-id.ts";
+import { idOf } from "../../runtime/context/id-of.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { bodyText } from "../../transport/http-body.ts";
 import { demand, type AdmittedRequest } from "../authorization.ts";

@@ -85,7 +85,7 @@ export class WebhookCaller {
     }) as unknown as Operations;
     const { signal, trace } = turn;
     const called = handle.with({ idempotencyKey, signal, traceparent: trace.traceparent });
-    if (!this.#node.registry.isQuery(functionName, operation)) turn.countChangingAsk(1);
+    if (!this.#node.registry.isQuery(functionName, operation)) turn.calls.changingCount += 1;
     const { platform } = this.#node.parts.foundation;
     const what = `the call of ${functionName}/${key} ${operation}`;
     const call = new TurnPromise<unknown>({ turn, platform, what }, (resolve, reject) => {

@@ -139,8 +139,6 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * committed.
    */
   stuckSince = Infinity;
-  /** When the term began, if it follows one whose primary did not hand over. */
-  tookOverAt = -Infinity;
   /** When the committed position last advanced. */
   committedAt = -Infinity;
   durableAt = -Infinity;

@@ -43,7 +43,6 @@ export function beginLeadership(
     disk: s.disk,
     sliceKeys: s.sliceKeys,
   });
-  if (giver === undefined && copy.synced.number > 1) leadership.tookOverAt = now;
   s.leadership = leadership;
   s.handover = new Handover(leadership, copy, { now, giver, gaveAwayAt: s.gaveAwayAt });
   s.promise(copy.synced);

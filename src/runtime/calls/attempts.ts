@@ -15,7 +15,6 @@ import type {
   ReplyMessage,
 } from "../../wire/messages.ts";
 import type { Links } from "../links/links.ts";
-import type { Finding, Probe } from "../turns/ports.ts";
 import { copyCall } from "./copy-call.ts";
 import { failureOf } from "./served-call.ts";
 
@@ -39,23 +38,18 @@ interface Inspection {
   readonly resolve: (hasNoEffect: boolean) => void;
 }
 
-/** Passes a probe for deadlocks to the node that has a sent call. */
-type SendProbe = (call: Pick<Pending, "node" | "id">, probe: Probe) => Promise<Finding>;
-
 /** Attempt ids wrap around at this value. No call lives long enough for its id to be reused. */
 const idLimit = 2 ** 31;
 
 export class Attempts {
   readonly #links: Pick<Links, "link" | "send">;
-  readonly #sendProbe: SendProbe;
   readonly #pending = new TransientMap<number, Pending>();
   #lastId = 0;
   readonly #inspections = new Map<number, Inspection>();
   #lastRound = 0;
 
-  constructor(links: Pick<Links, "link" | "send">, sendProbe: SendProbe) {
+  constructor(links: Pick<Links, "link" | "send">) {
     this.#links = links;
-    this.#sendProbe = sendProbe;
   }
 
   get count(): number {
@@ -109,13 +103,6 @@ export class Attempts {
       this.#inspections.set(round, { node, resolve });
       this.#links.send(node, "data", { type: "inspect", id, round });
     });
-  }
-
-  /** Has a probe follow a sent call. A call that has ended meanwhile waits for nothing. */
-  async follow(id: number, probe: Probe): Promise<Finding> {
-    const pending = this.#pending.get(id);
-    const finding = pending === undefined ? null : await this.#sendProbe(pending, probe);
-    return this.#pending.get(id) === undefined ? null : finding;
   }
 
   inspected({ round, hasNoEffect }: Omit<InspectedMessage, "type">): void {

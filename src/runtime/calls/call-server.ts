@@ -188,9 +188,9 @@ export class CallServer {
     return this.#route(call, address, origin, undefined);
   }
 
-  /** Whether any node can run the call, because its function is stateless. */
-  #runsAnywhere({ functionName, operation }: CallMessage): boolean {
-    return this.#options.registry.runsAnywhere(functionName, operation);
+  /** Whether any node can run the call, because its function is stateless. A send needs its key's record. */
+  #runsAnywhere({ functionName, operation, metadata }: CallMessage): boolean {
+    return !metadata.outbox && this.#options.registry.runsAnywhere(functionName, operation);
   }
 
   /** Whether the call is a query that this node can answer without being the primary. */
@@ -392,7 +392,6 @@ export class CallServer {
         origin.done(call.id);
       },
       hasNoEffect: () => attempts.inspect(id),
-      follow: (probe) => attempts.follow(id, probe),
     };
   }
 

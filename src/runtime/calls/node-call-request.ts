@@ -4,7 +4,6 @@ import type { CallName, CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
-import type { RecordUse } from "../turns/ports.ts";
 
 /**
  * The issuer of the sequence numbers by which calls are deduplicated. All its calls with a number
@@ -67,8 +66,6 @@ export interface NodeCallSuccess {
   readonly node: NodeId;
   /** The log positions that the call has seen, if it belongs to a session. */
   readonly seen: readonly SeenPosition[] | undefined;
-  readonly record?: RecordUse;
-  readonly hasReadId?: boolean;
 }
 
 export type NodeCallEnd =
@@ -80,7 +77,4 @@ export type NodeCallEnd =
        * If a node refused the call as past its deadline, that node's cluster time in milliseconds.
        */
       readonly lateAt?: number | undefined;
-      readonly hasRun?: boolean;
-      readonly hadEffects?: boolean;
-      readonly hasReadId?: boolean;
     };

@@ -11,8 +11,8 @@ import { callId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
-import { isHeld } from "../context/call-chain.ts";
-import type { Finding, Probe, RecordUse, TurnOutcome } from "../turns/ports.ts";
+import { isHeld } from "../turns/call-chain.ts";
+import type { TurnOutcome } from "../turns/ports.ts";
 import type { PlainValues, TurnRequest } from "../turns/turn-request.ts";
 import type { Turns } from "../turns/turns.ts";
 import { ageIdOf } from "../turns/age.ts";
@@ -30,10 +30,7 @@ import {
 } from "../../routing/retry-policy.ts";
 import { noneTried } from "../../routing/target.ts";
 import {
-  failureFlags,
-  readIdFlag,
   replyFlags,
-  unchangedFlag,
   type CallMessage,
   type FailureMessage,
   type ReplyMessage,
@@ -113,10 +110,6 @@ export class NodeCall
   #givenUp: LatticeError | undefined;
   #lateAt: number | undefined;
   #lastFailure = "";
-  /** What the failed attempts of a journaled call have told, as in `FailedCall`. */
-  #hasRun = false;
-  #hadEffects = false;
-  #hasReadId = false;
 
   constructor(
     services: NodeCallServices,
@@ -139,8 +132,7 @@ export class NodeCall
 
   attemptsSoFar(): CallProgress {
     const { chain, outbox, path } = this.metadata;
-    // An earlier run of the parent call may already have made this call, and its effect is
-    // remembered only until their shared deadline.
+    // An earlier attempt of a chain may have begun this stage, whose record ends with their shared deadline.
     const mayHaveBegun = this.isProtected && path !== "";
     const isSole = chain.length > 0 || outbox;
     const passesAborts = outbox || chain.some(isHeld);
@@ -223,7 +215,7 @@ export class NodeCall
   chooseTarget(): NodeId | undefined {
     const { self, serving, routes, links, registry } = this.#services;
     const { partition, tried } = this;
-    if (registry.runsAnywhere(this.functionName, this.operation)) {
+    if (!this.metadata.outbox && registry.runsAnywhere(this.functionName, this.operation)) {
       return tried.includes(self) ? undefined : self;
     }
     if (tried.length === 0 && this.#canRead()) return self;
@@ -334,11 +326,6 @@ export class NodeCall
     return !this.#isLocal || (this.#localTurn?.hasNoEffect?.() ?? false);
   }
 
-  follow(probe: Probe): Finding | Promise<Finding> {
-    if (this.#remoteId !== undefined) return this.#services.attempts.follow(this.#remoteId, probe);
-    return this.#localTurn?.follow?.(probe) ?? null;
-  }
-
   // Fails the call with `deadline_exceeded`. The deadline wheel calls this.
   expire(): void {
     const sent = this.#remoteId !== undefined || this.#localTurn !== undefined;
@@ -376,18 +363,7 @@ export class NodeCall
       hops: message.hops,
       node: message.node,
       seen: message.seen,
-      record: this.#recordUse(
-        (message.flags & unchangedFlag) !== 0,
-        (message.flags & replyFlags.fromDedupe) !== 0,
-      ),
-      hasReadId: (message.flags & readIdFlag) !== 0,
     });
-  }
-
-  #recordUse(isUnchanged: boolean, fromDedupe: boolean): RecordUse {
-    if (isUnchanged) return "none";
-    if (!fromDedupe) return "new";
-    return this.attempts?.mayHaveRun === true ? "unsure" : "old";
   }
 
   linkLost(node: NodeId): void {
@@ -418,14 +394,9 @@ export class NodeCall
           hops: 0,
           node: this.#services.self,
           seen: this.metadata.inSession ? outcome.seen : undefined,
-          record: this.#recordUse(outcome.isUnchanged === true, outcome.fromDedupe),
-          hasReadId: outcome.hasReadId === true,
         });
         return;
       case "failed":
-        this.#hasRun ||= outcome.hasRun === true;
-        this.#hadEffects ||= outcome.hadEffects === true;
-        this.#hasReadId ||= outcome.hasReadId === true;
         this.#endedWith(outcome.error);
         return;
       case "degraded_offered":
@@ -456,10 +427,6 @@ export class NodeCall
       this.#late(timeToldBy(failure));
       return;
     }
-    const { progress = 0 } = failure;
-    this.#hasRun ||= (progress & failureFlags.hasRun) !== 0;
-    this.#hadEffects ||= (progress & failureFlags.hadEffects) !== 0;
-    this.#hasReadId ||= (progress & readIdFlag) !== 0;
     this.#endedWith(errorOf(failure, failure.code, this.address));
   }
 
@@ -576,13 +543,7 @@ export class NodeCall
   #named(end: NodeCallEnd & { readonly type: "failed" }): NodeCallEnd {
     const { caller, number, path } = this.metadata;
     const error = ofCall(end.error, callId(caller, number, path));
-    return {
-      ...end,
-      error,
-      hasRun: this.#hasRun,
-      hadEffects: this.#hadEffects,
-      hasReadId: this.#hasReadId,
-    };
+    return { ...end, error };
   }
 
   get #name(): string {

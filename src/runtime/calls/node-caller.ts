@@ -150,10 +150,12 @@ export class NodeCaller implements Calls {
       operation: operation.name,
       isQuery,
       input,
-      metadata: isNamed ? metadata : { ...metadata, ...this.#nextName(timeoutMs, true) },
+      metadata: isNamed
+        ? metadata
+        : { ...metadata, ...this.#nextName(timeoutMs, true), path: metadata.path },
       timeoutMs,
-      numbers: isNamed ? request : this.#engine,
-      isRetry: request.isRetry === true,
+      numbers: isNamed ? noNumbers : this.#engine,
+      isRetry: false,
       session: noteSeen === undefined ? undefined : { seenOf: unseen, note: noteSeen },
       take: plainCopy,
     });

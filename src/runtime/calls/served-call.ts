@@ -11,13 +11,10 @@ import { distinctReason, LatticeError, type ErrorCode } from "../../model/error.
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
-import type { Finding, Followed, Probe, TurnOutcome } from "../turns/ports.ts";
+import type { TurnOutcome } from "../turns/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import {
-  failureFlags,
-  readIdFlag,
   replyFlags,
-  unchangedFlag,
   type CallMessage,
   type FailureMessage,
   type ReplyMessage,
@@ -37,7 +34,7 @@ export interface Origin {
 }
 
 /** A call that its sender may still cancel. */
-export interface CallUnderWay extends Followed {
+export interface CallUnderWay {
   cancel(): void;
   /** Whether the call is certain to have changed nothing so far. Absent if it cannot tell. */
   hasNoEffect?(): boolean | Promise<boolean>;
@@ -114,10 +111,6 @@ export class ServedCall implements TurnRequest {
     return !this.retry && (this.turn?.hasNoEffect?.() ?? false);
   }
 
-  follow(probe: Probe): Finding | Promise<Finding> {
-    return this.turn?.follow?.(probe) ?? null;
-  }
-
   noteFailure(): boolean {
     return this.#origin.noteFailure?.() === true;
   }
@@ -134,8 +127,6 @@ export class ServedCall implements TurnRequest {
             (outcome.degraded ? replyFlags.degraded : 0) |
             (outcome.synced ? replyFlags.synced : 0) |
             (outcome.fromDedupe ? replyFlags.fromDedupe : 0) |
-            (outcome.isUnchanged === true ? unchangedFlag : 0) |
-            (outcome.hasReadId === true ? readIdFlag : 0) |
             (outcome.seen.length > 0 ? replyFlags.seen : 0),
           copies: outcome.copies,
           hops: this.#call.hop,
@@ -144,12 +135,9 @@ export class ServedCall implements TurnRequest {
           value: outcome.value,
         });
         return;
-      case "failed": {
-        const failure = failureOf(this.#call.id, outcome.error, this.#self);
-        const progress = progressOf(outcome);
-        this.#origin.answer(progress === 0 ? failure : { ...failure, progress });
+      case "failed":
+        this.#origin.answer(failureOf(this.#call.id, outcome.error, this.#self));
         return;
-      }
       case "degraded_offered":
         this.#origin.answer(
           notRun({
@@ -238,13 +226,4 @@ export function failureOf(
     data: error.data === undefined ? noBytes : encodeValue(error.data as Value),
     ...distinctReason(error),
   };
-}
-
-/** Returns the flags that tell a handler how far its failed call has got. */
-function progressOf(outcome: TurnOutcome & { readonly type: "failed" }): number {
-  return (
-    (outcome.hasRun === true ? failureFlags.hasRun : 0) |
-    (outcome.hadEffects === true ? failureFlags.hadEffects : 0) |
-    (outcome.hasReadId === true ? readIdFlag : 0)
-  );
 }

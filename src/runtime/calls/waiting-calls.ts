@@ -10,7 +10,6 @@ import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 import type { CallMessage } from "../../wire/messages.ts";
-import type { Finding, Probe } from "../turns/ports.ts";
 import { copyCall } from "./copy-call.ts";
 import type { CallUnderWay, Origin } from "./served-call.ts";
 
@@ -69,10 +68,6 @@ export class WaitingCall implements CallUnderWay {
 
   hasNoEffect(): boolean | Promise<boolean> {
     return this.isWaiting ? !this.call.retry : (this.next?.hasNoEffect?.() ?? false);
-  }
-
-  follow(probe: Probe): Finding | Promise<Finding> {
-    return this.isWaiting ? null : (this.next?.follow?.(probe) ?? null);
   }
 
   /** Returns the call with its timeout reduced by the time that it has waited. */

@@ -24,7 +24,6 @@ import { anybody } from "./access.ts";
 import type { CallServer } from "../calls/call-server.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
 import type { Turns } from "../turns/turns.ts";
-import type { Finding, Probe } from "../turns/ports.ts";
 import { socketWaitMs } from "./socket-wait.ts";
 import { reserved } from "../operations.ts";
 import { oversizedInput } from "../../wire/codecs/call-codec.ts";
@@ -210,11 +209,6 @@ export class ConnectionCalls implements Origin {
     void Promise.resolve(this.#underWay.get(id)?.hasNoEffect?.() ?? false).then((hasNoEffect) =>
       this.#send({ type: "inspected", round, hasNoEffect }),
     );
-  }
-
-  /** Passes a probe for deadlocks on to one of the calls. */
-  follow(id: number, probe: Probe): Finding | Promise<Finding> {
-    return this.#underWay.get(id)?.follow?.(probe) ?? null;
   }
 
   /** Drops waiting calls and aborts running ones, because the connection has closed. */

@@ -1,52 +1,123 @@
 /**
  * Implements `ctx.callId`, an id that stays the same whenever a call is run again, on any node and
- * in any version. It is a hash of the call's identifying fields, so it can serve as an idempotency
- * key for outside services and reveals no key or principal. The hash is SHA-256, because callers
- * choose part of its input and must not be able to find collisions.
+ * in any version. It is a hash of the call's name, so it can serve as an idempotency key for outside
+ * services and reveals no key or principal.
+ *
+ * A nested call is named after its work, its caller, what it asks, and how often the run has asked that.
+ * Once the run has read the time or a random number, its input may differ from run to run. From then on,
+ * only the operation says what it asks.
  */
-import { sha256 } from "../../platform/node/sha256.ts";
-import { isTriggerCaller } from "../outbox/outbox-caller.ts";
-import { noPosition } from "../turns/ask-path.ts";
-import { recordsAt } from "../turns/call-records.ts";
+import type { CallName } from "../../model/call-metadata.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { callDigest } from "../../state/envelope/outcome.ts";
+import { numberText } from "../turns/call-records.ts";
+import type { Trigger } from "../turns/turn-request.ts";
 import type { Turn } from "../turns/turn.ts";
+import { idOf } from "./id-of.ts";
+import { hasName, workOf, type Work, type WorkName } from "./work.ts";
 
-const idBytes = 16;
+/** Stands before the operation in the path of a call that is not named by its input. */
+const countedMark = "#";
+/** Begins the path of a call to an autonomous function. Its id follows. */
+const idMark = "=";
 
-/**
- * Computes `ctx.callId`, which is the same in every run of a call. Queries and calls without a
- * caller id have none.
- */
+export const unnamed: CallName = { caller: "", number: 0, path: "", endsAt: 0 };
+
+interface HandlerCall {
+  readonly target: EntityName;
+  readonly operation: string;
+  readonly input: Uint8Array;
+}
+
+/** Computes `ctx.callId`. Queries and calls without a caller id have none. */
 export function stableCallId(turn: Turn): string | undefined {
   const { name, operation, request } = turn;
   const { trigger, metadata } = request;
-  if (operation.isQuery || (trigger === undefined && metadata.caller === "")) return undefined;
-  const { principal, caller, number } = metadata;
-  const origin = trigger?.identity ?? ["call", principal, caller, number, pathInId(turn)];
+  if (operation.isQuery || !hasName(turn)) return undefined;
+  const { principal, path, chain } = metadata;
+  if (chain.length > 0 && path.startsWith(idMark)) return path.slice(idMark.length);
+  const origin =
+    workOf(turn).origin ?? trigger?.identity ?? originOf(principal, metadata, pathInId(name, path));
   return idOf([name, operation.name, ...origin]);
 }
 
-/**
- * Returns the path that the ids of a call, and of the calls in its transaction, are made from. That is its
- * identity, unless it has a position (`earlier-ids.ts`) that no other ask of this key had in an earlier run.
- * Below a trigger, it always was its identity.
- */
-export function pathInId(turn: Turn): string {
-  const { askPath, draft, request } = turn;
-  const { caller, number, path } = request.metadata;
-  if (askPath === undefined) return path;
-  if (askPath.position === noPosition) return shortIdOf(turn);
-  if (number !== 0 && isTriggerCaller(caller)) return shortIdOf(turn);
-  const records = draft === undefined ? [] : recordsAt(turn, draft.entity, askPath.position);
-  const isTaken = records.some((record) => !record.startsWith(turn.identity));
-  return isTaken ? shortIdOf(turn) : askPath.position;
+/** Returns what the id of a call is made from, beside its key and its operation. */
+export function originOf(principal: string, call: WorkName, path = ""): Trigger["identity"] {
+  return ["call", principal, call.caller, call.number, path];
 }
 
-/** Tells a call apart from the others below its root call, in 14 hexadecimal digits. */
-export function shortIdOf({ name, identity }: Turn): string {
-  return idOf([name, identity]).slice(0, 14);
+function pathInId(name: EntityName, path: string): string {
+  return path.startsWith("/") ? shortIdOf(name, path) : path;
 }
 
-/** Hashes the parts into an id of 32 hexadecimal digits. */
-export function idOf(parts: readonly (string | number)[]): string {
-  return sha256(JSON.stringify(parts)).slice(0, 2 * idBytes);
+/** Tells a call apart from the others of its work, in 14 hexadecimal digits. */
+function shortIdOf(name: EntityName, path: string): string {
+  return idOf([name, path]).slice(0, 14);
+}
+
+const namesOfTurns = new WeakMap<Turn, CallNames>();
+
+/** Returns the names of a turn's calls, unless another run of the turn could not repeat them. */
+export function namesOf(turn: Turn): CallNames | undefined {
+  if (!hasName(turn)) return undefined;
+  let names = namesOfTurns.get(turn);
+  if (names === undefined) namesOfTurns.set(turn, (names = new CallNames(turn)));
+  return names;
+}
+
+/** Names what one run of a handler begins. */
+export class CallNames {
+  readonly work: Work;
+  readonly #turn: Turn;
+  readonly #counts = new Map<string, number>();
+  /** The short id of the turn's own call, or "" for a root. */
+  #parent: string | undefined = undefined;
+
+  constructor(turn: Turn) {
+    this.work = workOf(turn);
+    this.#turn = turn;
+  }
+
+  /** Counts something that the run may do more than once, from 1. */
+  count(label: string): number {
+    const count = (this.#counts.get(label) ?? 0) + 1;
+    this.#counts.set(label, count);
+    return count;
+  }
+
+  /** Returns the name of a query, which serves only logs and errors. */
+  ofRead(number: number): CallName {
+    const { path } = this.#turn.request.metadata;
+    return this.#with(path === "" ? `${number}` : `${path}.${number}`);
+  }
+
+  /** Returns the name of a call of a handler. Stored work has the ids of both forms, so neither can change. */
+  ofHandler({ target, operation, input }: HandlerCall): CallName {
+    const { name, request, hasDrawn, part } = this.#turn;
+    const { path, principal } = request.metadata;
+    const asked =
+      hasDrawn || path.includes(countedMark)
+        ? countedMark + operation
+        : numberText(callDigest(operation, input, principal));
+    const count = this.count(`${asked} ${target}`);
+    const parent = (this.#parent ??= path === "" ? "" : shortIdOf(name, path));
+    const isWrapped = part?.calls.isWrapped === true;
+    return this.#with(isWrapped ? `${parent}_${asked}_${count}` : `/${parent}/${asked}/${count}/`);
+  }
+
+  /**
+   * Returns the name of a call of an autonomous function. It holds only the id, because the node numbers
+   * each such call anew: a limiter must also count the attempts that repeat an idempotency key.
+   */
+  ofAutonomous(call: HandlerCall): CallName {
+    const name = this.ofHandler(call);
+    const { principal } = this.#turn.request.metadata;
+    const origin = originOf(principal, name, pathInId(call.target, name.path));
+    return { ...unnamed, path: idMark + idOf([call.target, call.operation, ...origin]) };
+  }
+
+  #with(path: string): CallName {
+    const { caller, number } = this.work;
+    return { caller, number, path, endsAt: this.#turn.request.metadata.endsAt };
+  }
 }

@@ -48,8 +48,20 @@ export function ofHandler(turn: Turn, member: string): Turn {
  * `turn` if so, and throws otherwise.
  */
 export function writing(turn: Turn, member: string): Turn {
-  ofHandler(withState(turn, member), member).part?.calls.work?.changed();
+  ofHandler(withState(turn, member), member).work?.changed();
   return turn;
+}
+
+/**
+ * Returns the turn if it may wait for other keys, which `ctx[member]` does. The handler of an autonomous
+ * function may not, because its callers hold their locks while they wait for it.
+ */
+export function reaching(turn: Turn, member: string): Turn {
+  const { isQuery, function: of } = turn.operation;
+  if (isQuery || !of.settings.autonomous) return turn;
+  const what = `a handler of an autonomous function has no ctx.${member}`;
+  const advice = "pass what it needs in its input, or use ctx.send";
+  throw turn.letPass(new LatticeError("invalid_argument", `${what}: ${advice}`));
 }
 
 /** Checks that `ctx[member]` received no extra arguments, which would be lost. @throws DataError */

@@ -1,11 +1,11 @@
-/** Implements `ctx.sleep`, a delay that is cancelled when the handler's turn ends. One that is replayed ends at once. */
+/** Implements `ctx.sleep`, a delay that is cancelled when the handler's turn ends. */
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
 import { shown } from "../../model/shown.ts";
 import type { Turn } from "../turns/turn.ts";
-import { journalOf } from "./journal/turn-journal.ts";
 import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import { openWorkOf } from "./open-work.ts";
 
 /**
  * Resolves after `ms`, 0 … 300,000 milliseconds.
@@ -22,23 +22,28 @@ export function sleep(turn: Turn, services: TurnServices, ms: number): Promise<v
   const { platform } = services;
   const origin = { turn, platform, what: "ctx.sleep" };
   const run = (resolve: (value: undefined) => void, reject: (error: unknown) => void): void => {
-    const forget = turn.onRevoke((reason) => {
-      timer.cancel();
-      reject(reason());
-    });
-    const wake = (): void => {
+    const end = (): void => {
       timer.cancel();
       ended?.();
       forget();
+    };
+    const wake = (): void => {
+      end();
       resolve(undefined);
     };
-    const ended = turn.part?.calls.work?.sleeps(wake);
-    const journal = journalOf(turn, services);
-    const step = journal?.begin({ kind: "sleep", key: "", operation: String(ms), digest: "" });
-    if (step !== undefined) step.place.hurry = wake;
-    const timer = platform.timers.after(ms, () =>
-      step === undefined ? turn.resume(wake) : journal!.arrived(step, wake),
-    );
+    const stop = (error: unknown): void => {
+      end();
+      reject(error);
+    };
+    const forget = turn.onRevoke((reason) => stop(reason()));
+    const ended = openWorkOf(turn, platform)?.sleeps({ wake, stop });
+    const timer = platform.timers.after(ms, () => {
+      turn.part?.calls.sleeps();
+      turn.resume(wake);
+    });
+    // A sleep that begins beside a call or search is its timeout, and is a sleep only if it lasts.
+    if (turn.part !== undefined)
+      platform.timers.defer(() => turn.calls.awaitedCount === 0 && turn.part!.calls.sleeps());
   };
   return new TurnPromise(origin, run, "sleep");
 }

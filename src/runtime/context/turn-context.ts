@@ -17,7 +17,7 @@ import { splitEntityName } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import { ask, orDoom } from "./ask.ts";
-import { entityOf } from "./call-chain.ts";
+import { entityOf } from "../turns/call-chain.ts";
 import { stableCallId } from "./call-id.ts";
 import { drawRandom, drawTime } from "./drawing.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
@@ -26,6 +26,7 @@ import {
   checkEnd,
   checkRefusalCode,
   ofHandler,
+  reaching,
   withState,
   writing,
 } from "./member-checks.ts";
@@ -37,6 +38,7 @@ import { deliberate } from "../turns/deliberate-refusal.ts";
 import { turnLogger } from "../turns/turn-log.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 import { inTransaction } from "../../definition/transaction.ts";
+import { openWorkOf } from "./open-work.ts";
 
 /** Returns the value of a `ctx` property when the given turn's handler reads it. */
 export type ContextMember = (turn: Turn) => unknown;
@@ -81,7 +83,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get [inTransaction](): boolean {
-    return this.#turn.part !== undefined;
+    return this.#turn.part?.calls.isWrapped === true;
   }
 
   get key(): string {
@@ -106,7 +108,6 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get callId(): string | undefined {
-    this.#turn.noteIdRead("handler");
     return stableCallId(this.#notAborted());
   }
 
@@ -134,7 +135,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
 
   get get(): <F extends AnyFunction>(target: F, key: string) => AskHandle<F> {
     return (definition, key, ...extra: unknown[]) => {
-      const turn = active(this.#turn);
+      const turn = reaching(active(this.#turn), "get");
       const functionName = orDoom(turn, () => {
         checkEnd("get", key, extra, "write ctx.get(definition, key).handler(input)");
         const name = this.#services.registry.nameOf(definition);
@@ -190,16 +191,14 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
       const turn = this.#turn;
       turn.checkActive(false);
       checkRefusalCode("ctx.fail", code);
-      throw turn.refuse(
-        deliberate(
-          new LatticeError(code, String((message ?? code).slice(0, messageLengthMax)), {
-            function: turn.request.address.functionName,
-            key: turn.request.address.key,
-            call: turn.callId,
-            data: checkOptionalValue(data, "data"),
-          }),
-        ),
-      );
+      const refusal = new LatticeError(code, String((message ?? code).slice(0, messageLengthMax)), {
+        function: turn.request.address.functionName,
+        key: turn.request.address.key,
+        call: turn.callId,
+        data: checkOptionalValue(data, "data"),
+      });
+      openWorkOf(turn, this.#services.platform)?.threw(refusal);
+      throw turn.refuse(deliberate(refusal));
     };
   }
 

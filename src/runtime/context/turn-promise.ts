@@ -1,15 +1,14 @@
 /**
  * The promises that `ctx` returns. If one rejects and is never awaited, it must neither crash the
  * process as an unhandled rejection nor go unnoticed. So it is logged, once the handler has had a
- * chance to await it.
+ * chance to await it, and it fails the handler (`open-work.ts`).
  */
 import type { LatticeError } from "../../model/error.ts";
-import type { PartWork } from "../turns/transaction-part.ts";
 import type { Turn } from "../turns/turn.ts";
 import { logThrown } from "../turns/turn-failures.ts";
 import { turnLogger } from "../turns/turn-log.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
-import { journalOf } from "./journal/turn-journal.ts";
+import { openWorkOf, type OpenWork, type Piece } from "./open-work.ts";
 
 interface Origin {
   readonly turn: Turn;
@@ -25,12 +24,13 @@ interface Origin {
 export type Reject = (error: unknown, options?: { readonly isHarmless: boolean }) => void;
 
 // eslint-disable-next-line latticework/no-restricted-syntax -- `await` calls `then` only on a subclass
-export class TurnPromise<T> extends Promise<T> {
+export class TurnPromise<T> extends Promise<T> implements Piece {
   static override readonly [Symbol.species] = Promise;
+  stop: Piece["stop"] = undefined;
   readonly #origin: Origin;
   #isAwaited = false;
 
-  /** @param kind a `chained` promise comes from `then`, and a `sleep` tells a transaction of itself */
+  /** @param kind a `chained` promise comes from `then`, and a `sleep` tells the open work of itself */
   constructor(
     origin: Origin,
     run: (resolve: (value: T) => void, reject: Reject) => void,
@@ -40,16 +40,16 @@ export class TurnPromise<T> extends Promise<T> {
     let reject!: (error: unknown) => void;
     super((...settle) => ([resolve, reject] = settle));
     this.#origin = origin;
-    const work = origin.turn.part?.calls.work;
+    const work = openWorkOf(origin.turn, origin.platform);
     const fail: Reject = (error, options) => {
       void super.then(undefined, () => undefined);
       reject(error);
-      work?.threw(error, kind === "chained" ? this : undefined);
+      work?.threw(error, kind === "sleep" ? undefined : this);
       if (options?.isHarmless !== true) this.#failed(error);
     };
     if (work !== undefined && kind === "work") {
-      work.count(1);
-      const ended = (): void => work.count(-1);
+      work.began(this);
+      const ended = (): void => work.ended(this);
       void super.then(ended, ended);
     }
     try {
@@ -68,7 +68,7 @@ export class TurnPromise<T> extends Promise<T> {
     rejected?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     this.#isAwaited = true;
-    const work = this.#origin.turn.part?.calls.work;
+    const work = this.#origin.turn.work as OpenWork | undefined;
     const next =
       work === undefined
         ? super.then(fulfilled, rejected)
@@ -99,7 +99,7 @@ export class TurnPromise<T> extends Promise<T> {
 }
 
 function resumedBy<V, R>(
-  work: PartWork,
+  work: OpenWork,
   code: ((value: V) => R | PromiseLike<R>) | null | undefined,
 ): typeof code {
   return typeof code === "function" ? (value) => work.resume(() => code(value)) : code;
@@ -114,30 +114,26 @@ export function promiseOfRead<T>(
   read: () => T | PromiseLike<T>,
   failure: (error: LatticeError) => LatticeError,
 ): Promise<T> {
-  return new TurnPromise({ turn, platform: services.platform, what }, (resolve, reject) => {
+  let end: ((error: unknown) => void) | undefined;
+  const origin = { turn, platform: services.platform, what };
+  const promise = new TurnPromise<T>(origin, (resolve, reject) => {
     const result = Promise.resolve(read());
-    const journal = journalOf(turn, services);
-    const step = journal?.begin({ kind: "read", key: "", operation: what, digest: "" });
-    turn.countRead(1);
-    const fail = (error: unknown): void => {
-      turn.countRead(-1);
-      turn.noteFailedRead(error);
-      reject(failure(error as LatticeError));
+    const { calls } = turn;
+    let isOver = false;
+    const once = (settle: () => void): void => {
+      if (isOver) return;
+      isOver = true;
+      if (!turn.isRevoked) calls.awaitedCount -= 1;
+      settle();
     };
-    result.then(
-      (value) => {
-        const deliver = (): void => {
-          turn.countRead(-1);
-          resolve(value);
-        };
-        if (step === undefined) turn.resume(deliver);
-        else journal!.arrived(step, deliver);
-      },
-      (error: unknown) => {
-        if (step === undefined) return fail(error);
-        step.hasFailed = true;
-        journal!.arrived(step, () => fail(error));
-      },
-    );
+    calls.awaitedCount += 1;
+    end = (error) =>
+      once(() => {
+        calls.noteFailure(error);
+        reject(failure(error as LatticeError));
+      });
+    result.then((value) => turn.resume(() => once(() => resolve(value))), end);
   });
+  promise.stop = end;
+  return promise;
 }

@@ -35,10 +35,7 @@ export class Answered {
   }
 }
 
-export interface ConfirmationServices extends Pick<
-  DeliveryDispatcherOptions,
-  "registry" | "moves" | "partitions"
-> {
+export interface ConfirmationServices extends Pick<DeliveryDispatcherOptions, "partitions"> {
   /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
   readonly random: Random;
@@ -131,15 +128,12 @@ export class Confirmations implements Chore {
   }
 
   /**
-   * A call to a target without state may not linger, because a failover would run it again. Nor may an
-   * event or a redelivered call: only so many of them fit into the outbox, and the next is waiting for room.
+   * An event or a redelivered call may not linger: only so many of them fit into the outbox, and the next is waiting for room.
    */
-  #mayLinger({ functionName, operation, wasParked }: OutboxEntry): boolean {
+  #mayLinger({ operation, wasParked }: OutboxEntry): boolean {
     const { pending, bytes } = this.#sender;
-    const { registry } = this.#services;
     if (pending.count > lingeringMax.count || bytes > lingeringMax.bytes) return false;
-    if (wasParked === true || isInternalName(operation)) return false;
-    return registry.has(functionName) && !registry.isStateless(functionName);
+    return wasParked !== true && !isInternalName(operation);
   }
 
   #schedule(): void {
@@ -174,8 +168,7 @@ export class Confirmations implements Chore {
 
   #committed(over: readonly Answered[], outcome: TurnOutcome): void {
     const { partition, pending, isDropped } = this.#sender;
-    const { moves, partitions } = this.#services;
-    for (const { entry } of over) moves.ended(partition, entry);
+    const { partitions } = this.#services;
     // If this node leads the sender again, its calls may already be in flight once more.
     if (isDropped) return;
     if (outcome.type === "ok") {
@@ -193,9 +186,7 @@ export class Confirmations implements Chore {
   /** Reports a call that cannot arrive again: its last attempt is over, and a majority holds its removal. */
   #settle({ entry, target }: Answered): void {
     const sender = this.#sender;
-    const { partitions, moves, dispatcher, settled } = this.#services;
-    // A deploy may have given state to a target that had none when the call left.
-    moves.ended(sender.partition, entry);
+    const { partitions, dispatcher, settled } = this.#services;
     const replica = partitions.replica(sender.partition);
     if (replica?.serving !== "primary") return;
     const until = dispatcher.endOf(entry, replica.deliveryDeadline);

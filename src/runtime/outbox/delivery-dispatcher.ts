@@ -22,7 +22,7 @@ import type { Partitions } from "../partitions/partitions.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { Registry } from "../registry/registry.ts";
 import { ageIdOf } from "../turns/age.ts";
-import type { Confirmed, Moves } from "../turns/ports.ts";
+import type { Confirmed } from "../turns/ports.ts";
 import { deliveryWindowMs } from "../turns/retention.ts";
 import { endOfFirst, unanswered, type BatchAnswer } from "./batch-messages.ts";
 import type { BatchServices } from "./batch-run.ts";
@@ -38,7 +38,6 @@ export interface DeliveryDispatcherOptions extends BatchServices {
   readonly self: NodeId;
   readonly platform: Platform;
   readonly registry: Registry;
-  readonly moves: Moves;
   readonly partitions: Partitions;
   readonly routes: Pick<Routes, "primaryOf" | "ownersOf" | "tableId">;
   readonly links: Pick<Links, "link">;
@@ -108,8 +107,7 @@ export class DeliveryDispatcher {
   #leave(replica: Replica<Entity>, sender: Sender, delivery: Delivery): void {
     this.#fillIn(replica, sender, delivery);
     const { partition } = sender;
-    const retryInMs =
-      this.#waitForDeadline(replica, partition, delivery) || this.#holdSender(partition, delivery);
+    const retryInMs = this.#waitForDeadline(replica, partition, delivery);
     if (retryInMs > 0) return delivery.end({ retryInMs });
     if (delivery.attempt > 1) return this.#retry(partition, delivery);
     const node = this.#nodeFor(delivery);
@@ -151,34 +149,11 @@ export class DeliveryDispatcher {
     return extensionCommitMs;
   }
 
-  /**
-   * Keeps the sender's partition from moving until calls to a target without state have failed or are
-   * removed. Such a target keeps no records, so the sender's next primary would run them again.
-   * @returns how long to wait if the partition is about to move, otherwise 0
-   */
-  #holdSender(partition: PartitionId, delivery: Delivery): number {
-    const { registry, moves } = this.#options;
-    const { address, calls, end } = delivery;
-    if (!registry.isStateless(address.functionName)) return 0;
-    const target = registry.find(address.functionName);
-    const retryInMs = moves.retryAfterMs(partition, target, Infinity);
-    if (retryInMs > 0) return retryInMs;
-    for (const call of calls) moves.began(partition, call, target);
-    delivery.end = (answer) => {
-      const ends = "ends" in answer ? answer.ends : [];
-      for (const [index, call] of calls.entries())
-        if (index >= ends.length || ends[index] !== undefined) moves.ended(partition, call);
-      end(answer);
-    };
-    return 0;
-  }
-
   /** Returns the node that runs a delivery, or else a linked owner that can pass it on. */
-  #nodeFor({ address, calls }: Delivery): NodeId | undefined {
-    const { self, partitions, registry, routes } = this.#options;
-    const { functionName, partition } = address;
+  #nodeFor({ address }: Delivery): NodeId | undefined {
+    const { self, partitions, routes } = this.#options;
+    const { partition } = address;
     if (partitions.isPrimary(partition)) return self;
-    if (calls.every(({ operation }) => registry.runsAnywhere(functionName, operation))) return self;
     const primary = routes.primaryOf(partition);
     return this.#isLinked(primary) ? primary : routes.ownersOf(partition).find(this.#isLinked);
   }

@@ -1,7 +1,6 @@
 /**
  * An internal operation that tells an entity when it may drop finished calls from its dedupe table.
  */
-import type { EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Draft } from "../../state/draft.ts";
 import { draftOperation, type TurnOperation } from "../operations.ts";
@@ -31,16 +30,10 @@ export function endInput(ended: readonly EndedCalls[]): Value {
   return ended.map(({ caller, below, until }) => [caller, below, until]);
 }
 
-/** @param told is called for each notice, whether or not the key has records of those calls */
-export function endCalls(
-  { registry, values }: TurnServices,
-  told: (key: EntityName, ended: EndedCalls) => void,
-): TurnOperation {
+export function endCalls({ registry, values }: TurnServices): TurnOperation {
   const end = (draft: Draft, turn: Turn): void => {
-    for (const ended of endedIn(values.decode(turn.request.input))) {
+    for (const ended of endedIn(values.decode(turn.request.input)))
       if (draft.entity.dedupe.knows(ended.caller)) draft.endCalls(ended);
-      told(turn.name, ended);
-    }
   };
   return draftOperation(registry, end, { isUpkeep: true });
 }

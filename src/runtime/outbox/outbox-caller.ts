@@ -48,10 +48,6 @@ export function callerAfter(caller: string, number: number): string {
   return `${caller.slice(0, colon)}.${number.toString(36)}${caller.slice(colon)}`;
 }
 
-export function isTriggerCaller(caller: string): boolean {
-  return caller.startsWith(triggerMark);
-}
-
 /** Formats the id of a sent call as users see it. */
 export function sendIdText({ writer, number }: SendId): string {
   return `${writer.toString(36)}-${number.toString(36)}`;

@@ -6,12 +6,9 @@
  *
  * One commit per notice would cost as much as the call itself, so notices are batched by target. A
  * batch is sent only once. If that fails, the target forgets the calls when they are old enough.
- * The asks of sends and triggers are ended in the same way, but surely (`background-asks.ts`).
  */
 import { WorkQueue } from "../scheduler/work-queue.ts";
 import { endInput, endOperation, type EndedCalls } from "./end-operation.ts";
-import { isFinal } from "./redelivery.ts";
-import type { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Logger, Timers } from "../../platform/platform.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
@@ -40,12 +37,6 @@ export interface SettledSendsOptions {
    * @default settledMin
    */
   readonly atOnce?: number | undefined;
-  /**
-   * Whether each notice must arrive, because later calls do not replace the records that it ends. It is
-   * then not put off by a newer notice, and is repeated if it fails.
-   * @default false
-   */
-  readonly isSure?: boolean;
 }
 
 /** A mutable `EndedCalls`, updated in place so that a busy sender creates no garbage. */
@@ -65,7 +56,6 @@ export class SettledSends {
   readonly #due = new Map<EntityName, Senders>();
   /** The queue of targets whose notices are ready to be sent. */
   readonly #telling: WorkQueue<EntityName>;
-  #underWayCount = 0;
   #isArmed = false;
 
   constructor(options: SettledSendsOptions) {
@@ -101,18 +91,13 @@ export class SettledSends {
     const before = senders.get(ended.caller);
     if (before === undefined) {
       senders.set(ended.caller, { ...ended });
-      if (this.#options.isSure !== true) this.#patient.get(target)?.delete(ended.caller);
+      this.#patient.get(target)?.delete(ended.caller);
     } else {
       before.below = Math.max(before.below, ended.below);
       before.until = Math.max(before.until, ended.until);
     }
     this.#arm();
     return senders;
-  }
-
-  /** Whether notices are being sent, or are about to be. */
-  get isTelling(): boolean {
-    return this.#due.size + this.#underWayCount > 0;
   }
 
   /** Sends all notices now. */
@@ -151,7 +136,6 @@ export class SettledSends {
     const { calls, logger } = this.#options;
     const ended = [...this.#due.get(target)!.values()];
     this.#due.delete(target);
-    this.#underWayCount += 1;
     try {
       for (let at = 0; at < ended.length; at += noticesPerCallMax) {
         const input = endInput(ended.slice(at, at + noticesPerCallMax));
@@ -159,11 +143,6 @@ export class SettledSends {
       }
     } catch (error) {
       logger.debug("could not tell a target which sends are over", { target, error });
-      // Even a full batch waits now. On a node that has stopped, it would fail again at once, for ever.
-      if (this.#options.isSure === true && !isFinal(error as LatticeError))
-        for (const one of ended) this.#add(target, one);
-    } finally {
-      this.#underWayCount -= 1;
     }
   }
 }

@@ -3,7 +3,6 @@
  * partition's replica, and appends commits to the replication stream. The replica decides whether
  * calls can be served, and when an answer may be sent.
  */
-import { limits } from "../../model/limits.ts";
 import type { Acks } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { LogPosition } from "../../model/log-position.ts";
@@ -177,11 +176,6 @@ export class EntityStore implements Store {
 
   get retryFill(): number {
     return this.#partitions.retryFill;
-  }
-
-  hasTakenOver({ partition }: EntityAddress, deadlineMs: number): boolean {
-    const tookOverAt = this.#partitions.replica(partition)?.tookOverAt ?? -Infinity;
-    return this.#clock.now() < tookOverAt + deadlineMs + limits.watermarkLagMs;
   }
 
   hybridTime(now: number): HybridTime {

@@ -30,6 +30,8 @@ export function internalOperation(
     isUpkeep: false,
     run: (draft, turn) => change(draft as Draft, turn as Turn),
     isTransaction: false,
+    isWrapped: false,
+    mayBeRoot: false,
     schema: undefined,
     quickRuns: 0,
   };
@@ -43,6 +45,7 @@ const unknownFunction: RegisteredFunction = {
     acks: undefined,
     strictAcks: false,
     whenSplit: "serve",
+    autonomous: false,
     deadlineMs: Infinity,
     watchState: undefined,
     ttlMs: undefined,

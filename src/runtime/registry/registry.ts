@@ -385,8 +385,12 @@ export interface RegisteredOperation {
    * a use of the key for `ttlMs` or `cache`.
    */
   readonly isUpkeep?: boolean;
-  /** Whether the operation begins a transaction, unless it is called within one. */
+  /** Whether the operation is a root from its beginning, unless it is called within a transaction. */
   readonly isTransaction?: boolean;
+  /** Whether its code is wrapped in `transaction`. */
+  readonly isWrapped?: boolean;
+  /** Whether it is a root from its beginning, or a run of it has become one. */
+  mayBeRoot?: boolean;
   /** Whether the operation runs on a key that an intent has locked. It must then change nothing. */
   readonly passesIntents?: boolean;
   readonly run: (ctx: unknown, input: unknown) => unknown;
@@ -462,6 +466,7 @@ function register(
     operations,
   };
   const add = (name: string, isQuery: boolean, run: Operation): void => {
+    const isWrapped = isTransaction(run);
     operations.set(name, {
       function: registered,
       name,
@@ -472,7 +477,9 @@ function register(
       mayCreate: !isQuery && !isInternalName(name),
       isUpkeep: false,
       run: run as RegisteredOperation["run"],
-      isTransaction: isTransaction(run),
+      isTransaction: isWrapped,
+      isWrapped,
+      mayBeRoot: isWrapped,
       schema: schemaOf(run),
       quickRuns: 0,
     });

@@ -25,7 +25,7 @@ export function ageIdOf({ caller, number }: CallName): string {
 }
 
 /**
- * The `ageTime` of an `onExpire` that is retried, or that a call waits for. It is older than any other
+ * The `ageTime` of an `onExpire`. It is older than any other
  * chain, because aborting it would not free its key: it would have to run again first.
  */
 const expiryAgeTime: HybridTime = 1;

@@ -13,7 +13,7 @@
  */
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import { entityOf } from "../context/call-chain.ts";
+import { entityOf } from "./call-chain.ts";
 import { DueQueue, notQueued, type QueueItem } from "../scheduler/due-queue.ts";
 import { LinkedList, type Link } from "../scheduler/linked-list.ts";
 import type { EntityQueue } from "./entity-queue.ts";

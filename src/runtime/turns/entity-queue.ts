@@ -1,20 +1,13 @@
-/**
- * The turns that wait for one entity, in order of arrival. A nested call waits like any other, and
- * `deadlock-detector.ts` ends the waits that are deadlocks.
- */
-import { expireOperation } from "../../definition/expiry.ts";
-import { assert } from "../../model/assert.ts";
-import { bisect } from "../../model/bisect.ts";
+/** The turns that wait for one entity in order of arrival, and the locks of transactions on it. */
 import type { EntityName } from "../../model/ids.ts";
-import { isYounger, type Age } from "./age.ts";
 import type { Turn } from "./turn.ts";
-import type { Lock } from "./transaction-part.ts";
+import type { Lock } from "./transactor.ts";
 import type { KeyLoadShedder } from "./key-load-shedder.ts";
 
-interface Locks {
-  readonly held: Lock[];
+export interface Locks<L extends Lock = Lock> {
+  readonly held: L[];
   /** The locks that are waited for, oldest first. */
-  readonly wanted: Lock[];
+  readonly wanted: L[];
   /** Whether the last readers went on to write. The next then get the key alone, or all but one would run again. */
   expectsWrites: boolean;
   /** Is present once a lock has had to wait. */
@@ -25,22 +18,13 @@ export class EntityQueue {
   readonly name: EntityName;
   /** The running turn, which has exclusive access to the entity. */
   running: Turn | undefined = undefined;
-  /** Is present while transactions hold the entity or wait for it (`key-locks.ts`). */
+  /** Is present while transactions hold the entity or wait for it. */
   locks: Locks | undefined = undefined;
   /** Is present once the root of a transaction has had to wait here. */
   shedder: KeyLoadShedder | undefined = undefined;
   /** How many of the waiting turns run users' code. */
   callCount = 0;
-  /**
-   * Whether a holder was aborted to end a deadlock, and the nested calls that waited for it have yet
-   * to run. They go first, or every call that is ahead of them could close the same cycle again.
-   */
-  hasGivenWay = false;
   readonly #all = new Line();
-  /** The queued turns whose callers hold other keys meanwhile. */
-  readonly #nested = new Line();
-  /** The same turns, the oldest chain first. */
-  readonly #byAge: Turn[] = [];
 
   constructor(name: EntityName) {
     this.name = name;
@@ -65,47 +49,33 @@ export class EntityQueue {
     return this.locks?.held.some(({ owner }) => owner === undefined) === true;
   }
 
-  /** Whether a call that is ahead of all waiting turns waits for the lock (`key-waits.ts`). */
-  get hasKeptPlace(): boolean {
-    return this.locks?.wanted.some(({ keepsPlace }) => keepsPlace) === true;
+  /** The lock that holds the entity alone, if there is one. */
+  get exclusiveLock(): Lock | undefined {
+    const first = this.locks?.held[0];
+    return first?.mode === "exclusive" ? first : undefined;
   }
 
-  /** The turn that runs next. A call that has given way lets only nested calls go first, and an `onExpire` none. */
+  /** The turn that runs next. */
   get first(): Turn | undefined {
-    const turn = this.#all.first();
-    if (this.#nested.count === 0 || isExpiry(turn!)) return turn;
-    const isOvertaken = this.hasGivenWay || turn?.part !== undefined || this.hasKeptPlace;
-    return isOvertaken && turn?.operation.isUrgent !== true ? this.#nested.first() : turn;
-  }
-
-  get hasNested(): boolean {
-    return this.#nested.count > 0;
-  }
-
-  /** The waiting nested call whose chain is the oldest. */
-  get oldestNested(): Turn | undefined {
-    return this.#byAge[0];
+    return this.#all.first();
   }
 
   push(turn: Turn): void {
     this.#enter(turn);
     if (turn.operation.isUrgent === true) this.#all.pushFirst(turn);
     else this.#all.push(turn);
-    if (turn.isNested) this.#nested.push(turn);
   }
 
   /** Puts a turn that was about to run back at the front of the queue. */
   pushFirst(turn: Turn): void {
     this.#enter(turn);
     this.#all.pushFirst(turn);
-    if (turn.isNested) this.#nested.pushFirst(turn);
   }
 
   /** Notes that a turn waits, wherever its place in the queue is. */
   #enter(turn: Turn): void {
     turn.isQueued = true;
     if (!turn.operation.isInternal) this.callCount += 1;
-    if (turn.isNested) this.#byAge.splice(this.#countUpTo(turn), 0, turn);
   }
 
   /** Removes and returns the first waiting turn. */
@@ -121,24 +91,7 @@ export class EntityQueue {
     turn.isQueued = false;
     if (!turn.operation.isInternal) this.callCount -= 1;
     this.#all.left();
-    if (!turn.isNested) return;
-    this.#nested.left();
-    const olderCount = bisect(this.#byAge, (other) => !isYounger(turn, other));
-    const at = this.#byAge.indexOf(turn, olderCount);
-    assert(at >= 0, "a waiting call keeps its age");
-    this.#byAge.splice(at, 1);
-    if (!this.hasNested) this.hasGivenWay = false;
   }
-
-  /** Counts the waiting nested calls that are not younger than `age`. */
-  #countUpTo(age: Age): number {
-    return bisect(this.#byAge, (turn) => isYounger(turn, age));
-  }
-}
-
-/** Whether a turn runs `onExpire`, which comes before any call that waits for its key. */
-export function isExpiry({ operation }: Turn): boolean {
-  return operation.name === expireOperation;
 }
 
 /**

@@ -11,7 +11,7 @@ import {
   isAsHurried,
   mayShed,
 } from "./load-shedder.ts";
-import type { Lock } from "./transaction-part.ts";
+import type { Lock } from "./transactor.ts";
 import type { Turn } from "./turn.ts";
 
 /** The weight of the newest interval in the pace. */
@@ -31,7 +31,7 @@ export class KeyLoadShedder {
   #isPassDue = false;
 
   /** Removes and returns the waiting locks that cannot be used in time. */
-  takeLateLocks(wanted: Lock[], now: number): readonly Lock[] {
+  takeLateLocks<L extends Lock>(wanted: L[], now: number): readonly L[] {
     // A transaction that has the key already, and asks for a higher mode, is never refused.
     const first = wanted[0];
     if (first?.mode === "none" && now > this.#lastAt(first.deadlineAt, allowedOf(first)))
@@ -112,7 +112,7 @@ export function allowedOf({ deadlineAt, wantedAt }: Lock): number {
   return deadlineAt - wantedAt;
 }
 
-/** Whether a turn is a transaction from outside that has not begun. */
+/** Whether a turn is a call from outside that has not begun, and is likely to become a transaction. */
 export function isWaitingRoot(turn: Turn): boolean {
-  return turn.operation.isTransaction === true && turn.part === undefined && mayShed(turn);
+  return turn.operation.mayBeRoot === true && turn.part === undefined && mayShed(turn);
 }

@@ -88,8 +88,8 @@ export function mayShed({ request, operation, hadPrelude }: Turn): boolean {
 export function mayHaveRun(turn: Turn, holder: Turn | undefined, store: Store): boolean {
   const { request } = turn;
   if (!turn.isProtected || request.metadata.number > 0) return false;
-  const name = dedupeName(turn);
-  if (holder !== undefined && dedupeName(holder) === name) return true;
+  const name = dedupeName(turn.request.metadata);
+  if (holder !== undefined && dedupeName(holder.request.metadata) === name) return true;
   try {
     const entity = store.open(request.address)?.entity;
     if (entity === undefined) return true;

@@ -4,13 +4,12 @@
  */
 import type { Acks } from "../../model/acks.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
-import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { StateCommit } from "../../state/commit.ts";
-import type { Age } from "./age.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 
 /** The storage from which turns read entities and to which they commit changes. */
@@ -75,12 +74,6 @@ export interface Store {
   readonly remembersMore: boolean;
   /** The share of that memory that is in use. */
   readonly retryFill?: number;
-  /**
-   * Whether this node has taken the entity over, without a handover, so lately that a call of the former
-   * primary's handlers may still be run.
-   * @param deadlineMs how long those handlers may run
-   */
-  hasTakenOver?(address: EntityAddress, deadlineMs: number): boolean;
   /** Issues the timestamp for a commit. `now` is in milliseconds of the monotonic clock. */
   hybridTime(now: number): HybridTime;
   /**
@@ -141,44 +134,20 @@ export interface Calls {
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask;
 }
 
-/** A search for a deadlock, on its way along open calls (`deadlock-detector.ts`). */
-export interface Probe {
-  /** The key that has sent the probe. */
-  readonly origin: EntityName;
-  /** Tells the probes of that key apart. */
-  readonly round: number;
-  /** The age of that key's holder. */
-  readonly age: Age;
-}
-
-/** What a probe has found, until a call has been aborted for it: a cycle, or a node that cannot answer. */
-export type Finding = "circle" | "unknown" | null;
-
-/** A call that a probe can follow. */
-export interface Followed {
-  /** Passes a probe on to whatever the call waits for. Absent if it never waits for a key. */
-  follow?(probe: Probe): Finding | Promise<Finding>;
-}
-
 /** A handle for cancelling a nested call that a turn has made. */
-export interface Ask extends Followed {
+export interface Ask {
   /** Fails the call with this error, because its answer is no longer needed. */
   cancel(error: LatticeError): void;
+  /** Like `cancel`, for a handler that goes on. A call within a transaction is then undone. */
+  abandon?(error: LatticeError): void;
   readonly isQuery?: boolean;
   /** Whether the call is certain to have changed nothing so far. Absent if it cannot tell. */
   hasNoEffect?(): boolean | Promise<boolean>;
 }
 
-/** A call that has failed. The flags are set only for a journaled call. */
 export interface FailedCall {
   readonly type: "failed";
   readonly error: LatticeError;
-  /** Whether its handler has begun, which proves that its key had no record of it. */
-  readonly hasRun?: boolean;
-  /** Whether it has changed other keys before it failed. */
-  readonly hadEffects?: boolean;
-  /** Whether it, or a call further down, has read `ctx.callId`. */
-  readonly hasReadId?: boolean;
 }
 
 export type AskEnd =
@@ -188,16 +157,8 @@ export type AskEnd =
       readonly value: Uint8Array;
       readonly taken?: Value | undefined;
       readonly degraded?: boolean;
-      readonly record?: RecordUse;
-      readonly hasReadId?: boolean;
     }
   | FailedCall;
-
-/**
- * What the answer to a call says about its record. There is `none` if the call has changed nothing. An `old`
- * one was there before the call was made, and an `unsure` one may be from the call's own earlier attempt.
- */
-export type RecordUse = "new" | "old" | "unsure" | "none";
 
 export interface AskRequest {
   readonly functionName: string;
@@ -205,18 +166,10 @@ export interface AskRequest {
   readonly operation: string;
   /** The encoded input, empty if there is none. */
   readonly input: Uint8Array;
-  /**
-   * The nested call's metadata. Its id derives from the asking call, so every retry of the turn
-   * uses the same id.
-   */
   readonly metadata: CallMetadata;
-  /**
-   * The root caller has received the answers to all its calls with a sequence number below this.
-   */
-  readonly settled: number;
-  /** Whether an earlier run of the handler may have an attempt of the same call under way. */
-  readonly isRetry?: boolean;
   readonly timeoutMs: number;
+  /** Whether an operator has forced the work to run, although an earlier version may have done a part of it. */
+  readonly isForced: boolean;
   readonly signal: AbortSignal | undefined;
   /** Receives the log positions that the call has seen. It is `undefined` outside a session. */
   readonly noteSeen: ((seen: readonly SeenPosition[]) => void) | undefined;
@@ -242,10 +195,6 @@ export type TurnOutcome =
       readonly synced: boolean;
       readonly degraded: boolean;
       readonly fromDedupe: boolean;
-      /** Whether a journaled call has committed nothing, here or further down. */
-      readonly isUnchanged?: boolean;
-      /** Whether such a call has read `ctx.callId`, here or further down. */
-      readonly hasReadId?: boolean;
       /**
        * The log positions that the call and its nested calls have seen, for the caller's session.
        */

@@ -16,12 +16,10 @@ export const deliveryWindowMs = 60_000;
  */
 export const untoldSendMs = 30 * 24 * 60 * 60 * 1_000;
 /**
- * How long the ask of a send or trigger is remembered after its last attempt, unless its key is told
- * that the handler will not run again. It outlasts an outage, and the week of a failed task.
+ * How long a *lasting* record is kept, which tells a retry of failed work what it continues. It outlasts an
+ * outage, and the week of a failed task.
  */
-export const untoldAskMs = 30 * 24 * 60 * 60 * 1_000;
-/** A repeated ask renews its record if that would make it last this much longer. */
-export const renewalMs = idempotencyKeyMs / 2;
+export const lastingMs = 30 * 24 * 60 * 60 * 1_000;
 
 /** Whether a call is an ask below a send or trigger, whose handler is repeated for as long as it takes. */
 export function isBackgroundAsk({ caller, number, path }: CallName): boolean {
@@ -31,7 +29,7 @@ export function isBackgroundAsk({ caller, number, path }: CallName): boolean {
 /** Returns the cluster time, in milliseconds, until which retries of a call may arrive. */
 export function comesUntil(call: CallName & Partial<Pick<CallMetadata, "outbox">>): number {
   if (call.outbox === true) return call.endsAt + untoldSendMs;
-  return call.number === 0 || isBackgroundAsk(call) ? call.endsAt + idempotencyKeyMs : call.endsAt;
+  return call.number === 0 ? call.endsAt + idempotencyKeyMs : call.endsAt;
 }
 
 /**

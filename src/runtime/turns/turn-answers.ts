@@ -12,22 +12,19 @@ import type { StateCommit } from "../../state/commit.ts";
 import { sessionLimitWarning, warnOnce } from "../diagnostics/warn-once.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import type { TurnMeter } from "../metering/turn-meter.ts";
-import type { EntityAddress } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
-import type { Change, Transactions } from "./transaction.ts";
+import type { Change } from "./transactor.ts";
 import * as failures from "./turn-failures.ts";
 import { failed } from "./turn-failures.ts";
 import { turnLogger } from "./turn-log.ts";
 import type { TurnServices } from "./turn-services.ts";
-import type { ConfirmingAnswer, Turn, TurnPhase } from "./turn.ts";
+import type { Turn, TurnPhase } from "./turn.ts";
 
 /** What running and answering a turn report to `Turns`, which imports both and so cannot be named. */
 export interface TurnEnds {
   readonly isStopped: boolean;
   /** Reports the outcome of a turn, exactly once. */
   settle(turn: Turn, outcome: TurnOutcome): void;
-  /** Reports that a turn is about to fail because of a held key. Its call may get a successor. */
-  metHeldKey(turn: Turn, held: EntityAddress): void;
   /** Reports that a turn has run and is waiting for replication. */
   isConfirming(turn: Turn): void;
   /**
@@ -42,24 +39,15 @@ export interface TurnEnds {
   readonly meter: Pick<TurnMeter, "run" | "failures">;
 }
 
-export type HowAnswered = Pick<ConfirmingAnswer, "fromDedupe" | "hasEffects">;
-
 export class TurnAnswers {
   readonly #services: TurnServices;
   readonly #hooks: HookLists;
   readonly #ends: TurnEnds;
-  readonly #transactions: Transactions;
 
-  constructor(
-    services: TurnServices,
-    hooks: HookLists,
-    ends: TurnEnds,
-    transactions: Transactions,
-  ) {
+  constructor(services: TurnServices, hooks: HookLists, ends: TurnEnds) {
     this.#services = services;
     this.#hooks = hooks;
     this.#ends = ends;
-    this.#transactions = transactions;
   }
 
   /** Answers a query without replication, if enough copies hold its key. Returns whether it did. */
@@ -78,7 +66,6 @@ export class TurnAnswers {
       synced: opened.isDurable,
       degraded: turn.hasDegradedRead,
       fromDedupe: false,
-      isUnchanged: false,
       seen: seenBy(turn, this.#services),
     });
     return true;
@@ -92,10 +79,10 @@ export class TurnAnswers {
     turn: Turn,
     value: Uint8Array,
     commit: Change | undefined,
-    { fromDedupe, hasEffects }: HowAnswered,
+    fromDedupe: boolean,
   ): void {
     const hasCommit = commit !== undefined;
-    turn.answer = { value, error: undefined, fromDedupe, hasEffects, hasCommit, isDurable: false };
+    turn.answer = { value, error: undefined, fromDedupe, hasCommit, isDurable: false };
     this.#hold(turn, commit);
   }
 
@@ -103,15 +90,10 @@ export class TurnAnswers {
    * Fails a turn with `error`, but only after the state that the turn read is replicated, because
    * the error depends on that state.
    */
-  failWhenConfirmed(
-    turn: Turn,
-    error: LatticeError,
-    commit: StateCommit | undefined,
-    hasEffects: boolean,
-  ): void {
+  failWhenConfirmed(turn: Turn, error: LatticeError, commit: StateCommit | undefined): void {
     const hasCommit = commit !== undefined;
     const value = noBytes;
-    turn.answer = { value, error, fromDedupe: false, hasEffects, hasCommit, isDurable: false };
+    turn.answer = { value, error, fromDedupe: false, hasCommit, isDurable: false };
     this.#hold(turn, commit);
   }
 
@@ -164,7 +146,7 @@ export class TurnAnswers {
 
   #commit(turn: Turn, change: Change): void {
     const acks = this.#commitAcks(turn);
-    if (Array.isArray(change)) this.#transactions.commit(turn, change, acks);
+    if (Array.isArray(change)) this.#hooks.transactor!.joinedKeys.commit(turn, change, acks);
     else this.#services.store.commit(turn.request.address, change, acks, turn);
   }
 
@@ -172,10 +154,10 @@ export class TurnAnswers {
   confirmed(turn: Turn, confirmation: Confirmation): void {
     const { answer } = turn;
     if (answer === undefined) return;
-    const { value, error, fromDedupe, hasEffects, hasCommit } = answer;
+    const { value, error, fromDedupe, hasCommit } = answer;
     if (confirmation.type === "ok") {
       const { copies, synced, degraded } = confirmation;
-      if (error !== undefined) this.#end(turn, { type: "failed", error, hadEffects: hasEffects });
+      if (error !== undefined) this.#end(turn, failed(error));
       else
         this.#end(turn, {
           type: "ok",
@@ -184,8 +166,6 @@ export class TurnAnswers {
           synced: synced || answer.isDurable,
           degraded: degraded || turn.hasDegradedRead,
           fromDedupe,
-          isUnchanged: !hasEffects,
-          hasReadId: !hasEffects && turn.hasReadId,
           seen: seenBy(turn, this.#services),
         });
       if (turn.hasAfterCommit && error === undefined) this.#afterCommit(turn);
@@ -268,10 +248,10 @@ const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
  * primary when the call arrived. Linearizable calls and transactions must. So must nested calls in a
  * session: they do not know what the session has seen, and could otherwise return older state.
  */
-function mustBeFresh({ request, operation }: Turn): boolean {
-  const { readFrom, inSession, chain } = request.metadata;
+function mustBeFresh(turn: Turn): boolean {
+  const { readFrom, inSession, chain } = turn.request.metadata;
   if (readFrom === "linearizable") return true;
-  if (operation.isTransaction === true && !operation.isQuery) return true;
+  if (!turn.operation.isQuery && turn.part !== undefined) return true;
   return inSession && chain.length > 0;
 }
 
@@ -281,16 +261,17 @@ function mustBeFresh({ request, operation }: Turn): boolean {
  * which was read, and that of the latest change of owners.
  */
 function seenBy(turn: Turn, { store, platform }: TurnServices): readonly SeenPosition[] {
-  const { standing, seenByAsks } = turn;
+  const { standing } = turn;
   const { address, metadata } = turn.request;
   if (standing === undefined && !metadata.inSession) return nothingSeen;
   const { partition } = address;
   const marks = standing === undefined ? [] : [standing.shown, standing.ownersSetAt];
   const first = marks.map((mark) => ({ partition, mark }));
   if (!metadata.inSession) return first;
-  if (turn.omitsSeen) warnOnce(platform.logger, address.functionName, sessionLimitWarning);
-  const called = seenByAsks.filter((one) => !turn.hasOnlySearched(one.partition));
-  const searched = seenByAsks.filter((one) => turn.hasOnlySearched(one.partition));
+  const { positions = [], onlySearched, isIncomplete = false } = turn.seen ?? {};
+  if (isIncomplete) warnOnce(platform.logger, address.functionName, sessionLimitWarning);
+  const called = positions.filter((one) => !onlySearched!.has(one.partition));
+  const searched = positions.filter((one) => onlySearched!.has(one.partition));
   return withSearched([...first, ...ownPosition(turn, store), ...called], searched);
 }
 

@@ -19,7 +19,6 @@ import { limits } from "../../model/limits.ts";
 import { shortened } from "../../model/shown.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
-import { askPrefix, parseAskPath, type AskPath } from "./ask-path.ts";
 import type { Turn } from "./turn.ts";
 
 /**
@@ -41,13 +40,9 @@ export function failed(error: LatticeError): TurnOutcome {
  */
 export function named(turn: Turn, outcome: TurnOutcome): TurnOutcome {
   if (outcome.type !== "failed") return outcome;
-  const error = turn.mayHaveChangedOthers ? afterEffects(outcome.error) : outcome.error;
-  const hasRun = turn.hasRun && (turn.askPath?.runAt ?? 0) > 0;
-  return {
-    ...outcome,
-    error: ofCall(error, turn.callId),
-    ...(hasRun && { hasRun, hasReadId: turn.hasReadId }),
-  };
+  const mayHaveChangedOthers = (turn.callsIfAny?.changingCount ?? 0) > 0;
+  const error = mayHaveChangedOthers ? afterEffects(outcome.error) : outcome.error;
+  return { type: "failed", error: ofCall(error, turn.callId) };
 }
 
 export function turnError(
@@ -131,26 +126,10 @@ export function unstableAnswer(turn: Turn, message: string): LatticeError {
   return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
 }
 
-/** Begins the `data` of the error for an ask in whose place an earlier run has made another. */
-const earlierMark = "(earlier ask) ";
-
-/** @param recordPath the path of the record that the call differs from */
-export function numberReused(turn: Turn, recordPath: string): LatticeError {
-  const reused =
+export function numberReused(turn: Turn): LatticeError {
+  const why =
     "the same call number or idempotency key was used before with another operation or input";
-  if (turn.request.metadata.chain.length === 0) return turnError(turn, "invalid_argument", reused);
-  const advice =
-    "the handler that makes this call has run again, and must repeat its calls; " +
-    "use ctx.now() and ctx.random() instead of Date.now() and Math.random(), and use ctx.send " +
-    "or a transaction if the input comes from state or queries that may have changed since";
-  const details = recordPath.startsWith(askPrefix) ? { data: earlierMark + recordPath } : {};
-  return turnError(turn, "invalid_argument", `${reused}: ${advice}`, details);
-}
-
-/** Returns the ask that an earlier run has made in the place of the one that has failed, if that is why. */
-export function earlierAskOf({ data }: LatticeError): AskPath | undefined {
-  const isMarked = typeof data === "string" && data.startsWith(earlierMark);
-  return isMarked ? parseAskPath(data.slice(earlierMark.length)) : undefined;
+  return turnError(turn, "invalid_argument", why);
 }
 
 export function answeredLongAgo(turn: Turn): LatticeError {
@@ -182,11 +161,7 @@ export function nodeOverloaded(turn: Turn): LatticeError {
 export function shed(turn: Turn, now: number, mayHaveRun: boolean): LatticeError {
   const { deadlineAt } = turn.request.deadlineAt === Infinity ? turn : turn.request;
   const retryAfterMs = Math.ceil(Math.max(0, deadlineAt - now)) + overloadRetryMs;
-  const why =
-    turn.heldKey === undefined
-      ? "it cannot begin in time, because other calls are ahead of it"
-      : `its ctx.transact has waited for ${turn.heldKey.name} too long`;
-  const what = `${why}; ${nothing}`;
+  const what = `it cannot begin in time, because other calls are ahead of it; ${nothing}`;
   const details = { retryAfterMs, indeterminate: mayHaveRun };
   return withoutStack(() => turnError(turn, "overloaded", what, details));
 }
@@ -202,15 +177,16 @@ export function withoutStack(build: () => LatticeError): LatticeError {
   }
 }
 
-const whyNotWait = {
-  older: "it would have to wait behind an older chain of calls",
-  circle: "it is the youngest of several calls that wait for each other",
-  unknown: "it may be part of a deadlock, and a node that could tell does not answer",
-};
-
-export function mustNotWait(turn: Turn, why: keyof typeof whyNotWait = "older"): LatticeError {
-  const what = `${whyNotWait[why]}; ${nothing}, try again`;
+/** The error for a turn that gives its keys up, so that it cannot be part of a deadlock. */
+export function mustNotWait(turn: Turn): LatticeError {
+  const what = `it would have to wait for a key while it holds another; ${nothing}, try again`;
   return withoutStack(() => turnError(turn, "aborted", what));
+}
+
+export function isHeld(turn: Turn): LatticeError {
+  const why =
+    "a transaction or a handler that awaits something holds the key, or its onExpire is due";
+  return withoutStack(() => turnError(turn, "aborted", `${why}; ${nothing}, try again`));
 }
 
 export function expired(turn: Turn): LatticeError {
@@ -234,17 +210,14 @@ export function expired(turn: Turn): LatticeError {
  * is taken for the cause, even if the query has wrapped it, so that the watch waits.
  */
 export function interruptionOf(turn: Turn): LatticeError | undefined {
-  if (turn.missedRead === undefined) return undefined;
-  const { code, message, cause } = turn.missedRead;
+  const missed = turn.callsIfAny?.missedRead;
+  if (missed === undefined) return undefined;
+  const { code, message, cause } = missed;
   const isTimeout =
     code === "deadline_exceeded" || (isError(cause) && cause.name === "TimeoutError");
   if (isTimeout) return turnError(turn, "deadline_exceeded", message);
   // The query has aborted the read itself, and would do so again.
   return code === "cancelled" ? undefined : turnError(turn, "unavailable", message);
-}
-
-export function runsAgain(turn: Turn): LatticeError {
-  return turnError(turn, "unavailable", "its handler has to begin again; try again");
 }
 
 export function cancelled(turn: Turn): LatticeError {

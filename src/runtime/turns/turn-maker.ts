@@ -33,7 +33,8 @@ export class TurnMaker {
         ? this.#hooks.operations.get(operation)
         : undefined;
       if (internal?.runsOn === "turn") return internal.resolve(request);
-      return this.#services.registry.operation(address.functionName, operation);
+      const found = this.#services.registry.operation(address.functionName, operation);
+      return request.metadata.outbox && found.function.isStateless ? asSent(found) : found;
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       return request.metadata.outbox ? this.#refusing(request, error) : error;
@@ -99,6 +100,16 @@ export class TurnMaker {
   }
 }
 
+const sentOperations = new WeakMap<RegisteredOperation, RegisteredOperation>();
+
+/** Returns a handler without state as it runs for a send: as a transaction, whose key records the call. */
+function asSent(operation: RegisteredOperation): RegisteredOperation {
+  let sent = sentOperations.get(operation);
+  if (sent === undefined)
+    sentOperations.set(operation, (sent = { ...operation, isTransaction: true, mayBeRoot: true }));
+  return sent;
+}
+
 /**
  * Returns a turn's initial deadline. A call from an outbox or a trigger times out in the queue once
  * less than `deadlineMs` would remain for running it. Otherwise, behind a long queue, every attempt
@@ -129,6 +140,7 @@ function isAdmittedAlike(one: RegisteredOperation, other: RegisteredOperation): 
   return (
     one.isQuery === other.isQuery &&
     one.isTransaction === other.isTransaction &&
+    one.function.settings.autonomous === other.function.settings.autonomous &&
     one.isForClients === other.isForClients &&
     one.permission === other.permission &&
     one.function.isStateless === other.function.isStateless

@@ -115,7 +115,11 @@ export function draftOf(
 }
 
 /** The verdict of the first `admit` hook that has one, or `undefined` if the turn may run as usual. */
-export function admissionOf(turn: Turn, open: OpenEntity, hooks: HookLists): Admission | undefined {
+export function admissionOf(
+  turn: Turn,
+  open: OpenEntity,
+  hooks: Pick<HookLists, "admit">,
+): Admission | undefined {
   if (turn.operation.name === deleteOperation) return undefined;
   return hooks.admit.run(turn, open.entity, open.degraded);
 }

@@ -5,7 +5,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "./entity-address.ts";
-import type { Followed, TurnOutcome } from "./ports.ts";
+import type { TurnOutcome } from "./ports.ts";
 import { isBackgroundAsk } from "./retention.ts";
 
 /**
@@ -111,15 +111,14 @@ export interface Trigger {
   /** What `ctx.caller` shows, apart from the principal. */
   readonly caller: Caller;
   /**
-   * Values that identify this turn across all its retries. `ctx.callId` and the names of its asks are
-   * derived from them. If the last is a number, the turn is one of a series in which that number
-   * rises, and the earlier turns are over.
+   * Values that identify this turn across all its retries. Its `ctx.callId`, and those of the handlers
+   * that it calls, are derived from them.
    */
   readonly identity: readonly (string | number)[];
 }
 
 /** A handle for cancelling a submitted call. */
-export interface SubmittedTurn extends Followed {
+export interface SubmittedTurn {
   /**
    * Fails the call with `cancelled`: drops it if it is queued, aborts it if it is running. Does
    * nothing once it has run.

@@ -2,10 +2,11 @@
 import type { Acks } from "../../model/acks.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
-import type { Logger, NodePlatform } from "../../platform/platform.ts";
+import type { NodePlatform } from "../../platform/platform.ts";
 import { upkeepDefault, type Upkeep } from "../../state/draft.ts";
 import type { Calls, Moves, Store } from "./ports.ts";
 import type { Registry } from "../registry/registry.ts";
+import type { Turn } from "./turn.ts";
 
 export interface TurnServices {
   readonly registry: Registry;
@@ -18,14 +19,8 @@ export interface TurnServices {
   readonly settings: TurnSettings;
   /** Delays the moves of partitions while handlers run. It is absent if partitions never move. */
   readonly moves?: Moves;
-  /** It is absent where there is no outbox. */
-  readonly background?: Background;
-}
-
-/** What the asks of sends and triggers need from the node (`outbox/background-asks.ts`). */
-export interface Background {
-  /** Reports an ask that differs from the one that an earlier run has made, and so runs as a new call. */
-  changed(logger: Logger, called: string): void;
+  /** Makes a running handler the root of a transaction. It is absent where there are none. */
+  readonly promote?: (turn: Turn) => void;
 }
 
 /** Encodes values as bytes and decodes them. */

@@ -11,25 +11,23 @@
 import { stricterAcks, type Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { Trace } from "../../definition/contexts.ts";
-import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
-import { isCutShort, LatticeError } from "../../model/error.ts";
+import { callId, type EntityName } from "../../model/ids.ts";
+import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import { isLabel, newestPositions, type SeenPosition } from "../../model/log-position.ts";
+import { type SeenPosition } from "../../model/log-position.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
-import { hasFullPath, identityOf, parseAskPath, type AskPath } from "./ask-path.ts";
-import type { EntityAddress } from "./entity-address.ts";
-import { isHeld } from "../context/call-chain.ts";
-import type { Journal } from "../context/journal/journal.ts";
-import type { Work } from "../context/work-name.ts";
-import type { Opening } from "../context/journal/step.ts";
-import type { Ask, Confirmed, CopyStanding, Confirmation, Finding, Probe } from "./ports.ts";
+import { isHeld } from "./call-chain.ts";
+import type { Confirmed, CopyStanding, Confirmation } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import { isUnattended, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
-import type { Lock, TransactionPart } from "./transaction-part.ts";
+import type { TransactionPart } from "./transactor.ts";
+import { OpenCalls } from "./open-calls.ts";
+import type { HandlerWork } from "./run-ending.ts";
+import { SeenByCalls } from "./seen-by-calls.ts";
 
 export type TurnPhase = "waiting" | "running" | "confirming" | "settled";
 
@@ -48,8 +46,6 @@ export interface ConfirmingAnswer {
   readonly error: LatticeError | undefined;
   /** Whether the answer came from the dedupe table. */
   readonly fromDedupe: boolean;
-  /** Whether a journaled call has had an effect, here or further down. It is true for any other success. */
-  readonly hasEffects: boolean;
   /** Whether the turn made a commit, which may survive even if it is never confirmed. */
   readonly hasCommit: boolean;
   /** Whether a query has read only what was on disk already, so that it waits for no disk. */
@@ -62,11 +58,6 @@ export interface TurnWatcher {
   confirmed(turn: Turn, confirmation: Confirmation): void;
   cancelled(turn: Turn): void;
   expired(turn: Turn): void;
-  /** Called when a running turn starts to wait for a call to another entity. */
-  beganAsking(turn: Turn): void;
-  follow(turn: Turn, probe: Probe): Promise<Finding>;
-  abort(turn: Turn, error: LatticeError): void;
-  runAgain(turn: Turn, opening: Opening): void;
   resume(turn: Turn, goOn: () => void): void;
   /**
    * Creates the tracing span of a turn.
@@ -96,20 +87,6 @@ interface Rollback {
   readonly isRetried: boolean;
 }
 
-/** A call to another entity that has not been answered yet. */
-export interface OpenAsk {
-  call: Ask | undefined;
-  /** The index of this nested call in its turn's list of unanswered nested calls. */
-  place: number;
-}
-
-/** A call to another entity that has not left yet. */
-export interface HeldAsk {
-  isReady: boolean;
-  /** Makes the call, or fails it with an error. */
-  readonly release: (error?: LatticeError) => void;
-}
-
 export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   readonly request: TurnRequest;
   /** The code to run. A deploy replaces it until the turn begins. */
@@ -137,6 +114,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
    * read.
    */
   hasRun = false;
+  /** Whether the handler has read the time or a random number, so that another run may pass on other values. */
+  hasDrawn = false;
   /**
    * How many owners hold the follower's copy that this query reads, or 0 if this node leads the
    * entity.
@@ -216,10 +195,6 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.operation.function.isStateless && !this.operation.isInternal;
   }
 
-  get isAsking(): boolean {
-    return this.#extras !== undefined && this.#extras.asks.length > 0;
-  }
-
   /**
    * Whether the node itself started the turn, internally or through a trigger such as a timer. Such
    * a turn has no caller who could agree to run it without a majority.
@@ -247,64 +222,36 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   /** A transaction without state excludes only repetitions of its own call, so that is its queue. */
   get queueName(): string {
     if (!this.isStateless || !this.isProtected) return this.name;
-    const { caller, number } = this.request.metadata;
-    return `${this.name}\n${callId(caller, number)}\n${this.identity}`;
+    const { caller, number, path } = this.request.metadata;
+    return `${this.name}\n${callId(caller, number)}\n${path}`;
   }
 
-  /** The parts of the call's path, if it has a full one. */
-  get askPath(): AskPath | undefined {
-    const { metadata } = this.request;
-    if (!hasFullPath(metadata)) return undefined;
-    return (this.#open().askPath ??= parseAskPath(metadata.path));
-  }
-
-  /** Tells the call apart from the others below its root call, in every run of that. */
-  get identity(): string {
-    const { askPath } = this;
-    return askPath === undefined ? this.request.metadata.path : identityOf(askPath);
-  }
-
-  /** The `shortIdOf` the turn, once its calls have needed it. */
-  get shortId(): string | undefined {
-    return this.#extras?.shortId;
-  }
-
-  set shortId(id: string | undefined) {
-    this.#open().shortId = id;
-  }
-
-  /**
-   * Whether an outside service may have acted under the `ctx.callId` of this handler, or of one that it
-   * has called. A handler that refuses its call is taken to know that the service has not.
-   */
-  get hasReadId(): boolean {
-    const reader = this.#extras?.idReader;
-    return reader === "callee" || (reader === "handler" && !this.hasRefused);
-  }
-
-  noteIdRead(reader: "handler" | "callee"): void {
-    const extras = this.#open();
-    if (extras.idReader !== "callee") extras.idReader = reader;
-  }
-
-  /** The name of the turn's work, once it has been needed (`context/work.ts`). */
-  get work(): Work | undefined {
+  /** The work that the handler has begun with `ctx`, once it has begun some. */
+  get work(): HandlerWork | undefined {
     return this.#extras?.work;
   }
 
-  set work(work: Work | undefined) {
+  set work(work: HandlerWork | undefined) {
     this.#open().work = work;
   }
 
-  /** Counts something that the run may do more than once, from 1. */
-  countOccurrence(label: string): number {
-    const counts = (this.#open().occurrences ??= new Map<string, number>());
-    const count = (counts.get(label) ?? 0) + 1;
-    counts.set(label, count);
-    return count;
+  /** Whether more has to happen between the end of the handler's code and its commit (`run-ending.ts`). */
+  get hasOpenWork(): boolean {
+    if (this.#extras === undefined) return false;
+    const { work, part } = this.#extras;
+    return work?.isEmpty === false || (part !== undefined && (part.isRoot || !part.calls.isEmpty));
   }
 
-  /** The turn's part in a `transaction`, if it has one. */
+  /** The calls and searches that the turn has made. */
+  get calls(): OpenCalls {
+    return (this.#open().calls ??= new OpenCalls());
+  }
+
+  get callsIfAny(): OpenCalls | undefined {
+    return this.#extras?.calls;
+  }
+
+  /** The turn's part in a transaction, if it has one. */
   get part(): TransactionPart | undefined {
     return this.#extras?.part;
   }
@@ -324,73 +271,6 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   set successor(next: Turn | undefined) {
     this.#open().successor = next;
-  }
-
-  /**
-   * The busy key that a plain handler's `ctx.transact` has asked for. That run of the handler is
-   * discarded, and the call runs again once the key is free (`key-waits.ts`).
-   */
-  get heldKey(): EntityAddress | undefined {
-    return this.#extras?.heldKey;
-  }
-
-  set heldKey(address: EntityAddress | undefined) {
-    this.#open().heldKey = address;
-  }
-
-  /** The locks that the turn has asked for itself, rather than through a call. */
-  get awaitedLocks(): readonly Lock[] {
-    return this.#extras?.awaitedLocks ?? [];
-  }
-
-  set awaitedLocks(locks: readonly Lock[]) {
-    this.#open().awaitedLocks = locks;
-  }
-
-  /** The unanswered calls of the turn. */
-  get openCalls(): Ask[] {
-    return this.#extras?.asks.flatMap(({ call }) => call ?? []) ?? [];
-  }
-
-  follow(probe: Probe): Promise<Finding> {
-    return this.#watcher.follow(this, probe);
-  }
-
-  /** Ends the turn with an error, unless it has committed or ended already. */
-  abort(error: LatticeError): void {
-    this.#watcher.abort(this, error);
-  }
-
-  /** Discards this run, and runs the call again as `opening` says. */
-  runAgain(opening: Opening): void {
-    this.#watcher.runAgain(this, opening);
-  }
-
-  /** What the handler has observed, if another run of the call may need it. */
-  get journal(): Journal | undefined {
-    return this.#extras?.journal;
-  }
-
-  set journal(journal: Journal | undefined) {
-    this.#open().journal = journal;
-  }
-
-  /** The calls that the turn holds back, in their order (`context/ask-gate.ts`). */
-  get heldAsks(): HeldAsk[] | undefined {
-    return this.#extras?.heldAsks;
-  }
-
-  set heldAsks(asks: HeldAsk[] | undefined) {
-    this.#open().heldAsks = asks;
-  }
-
-  /** The keys that keep lasting records of this turn's calls, until they are told to end them. */
-  get recordingKeys(): ReadonlySet<EntityName> | undefined {
-    return this.#extras?.recordingKeys;
-  }
-
-  addRecordingKey(name: EntityName): void {
-    (this.#open().recordingKeys ??= new Set()).add(name);
   }
 
   get signal(): AbortSignal {
@@ -445,8 +325,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
-   * The placeholder turns that hold the changes to the other entities in this turn's transaction,
-   * if any. See `transaction.ts`.
+   * The placeholder turns that hold the changes to the other entities in this turn's commit,
+   * if it has used `ctx.transact`.
    */
   get joined(): readonly Turn[] | undefined {
     return this.#extras?.joined;
@@ -566,7 +446,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (extras.joined !== undefined) for (const other of extras.joined) other.revoke(reason);
     if (reason !== undefined) {
       extras.abort?.abort(reason);
-      for (const { call } of [...extras.asks]) call?.cancel(reason);
+      extras.calls?.cancelAll(reason);
     }
     if (extras.onRevoke === undefined) return;
     const listeners = extras.onRevoke;
@@ -602,95 +482,25 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     extras.afterCommit.push(run);
   }
 
-  /** The log positions that this turn's nested calls have seen. */
-  get seenByAsks(): readonly SeenPosition[] {
-    return this.#extras?.seen ?? nothingSeen;
-  }
-
-  /** Whether `seenByAsks` lacks positions, because there were too many. */
-  get omitsSeen(): boolean {
-    return this.#extras?.omitsSeen === true;
-  }
-
-  /** Whether a partition is in `seenByAsks` only because of a search. */
-  hasOnlySearched(partition: PartitionId): boolean {
-    return this.#extras?.searched?.has(partition) === true;
+  /** What the turn's calls and searches have seen, if it belongs to a session. */
+  get seen(): SeenByCalls | undefined {
+    return this.#extras?.seen;
   }
 
   noteSeen(seen: readonly SeenPosition[], countMax = limits.seenPositionsMax - 3): void {
-    if (seen.length === 0) return;
-    const extras = this.#open();
-    const known = new Set(this.seenByAsks.map(({ partition }) => partition));
-    let isSearched = false;
-    for (const { partition, mark } of seen) {
-      isSearched ||= isLabel(mark, "searched");
-      if (!isSearched) extras.searched?.delete(partition);
-      else if (!known.has(partition)) (extras.searched ??= new Set()).add(partition);
-      known.add(partition);
-    }
-    const all = newestPositions([...(extras.seen ?? nothingSeen), ...seen]);
-    extras.omitsSeen ||= all.length > countMax;
-    extras.seen = all.slice(0, countMax);
-  }
-
-  /**
-   * Whether the turn has called another entity's handler, whose effect stays even if this turn
-   * fails.
-   */
-  get mayHaveChangedOthers(): boolean {
-    return (this.#extras?.changingAskCount ?? 0) > 0;
+    if (seen.length > 0) (this.#open().seen ??= new SeenByCalls()).add(seen, countMax);
   }
 
   /** Whether the turn has not committed, and every handler that it has called is in that state too. */
   async hasNoEffect(): Promise<boolean> {
     if (this.successor !== undefined) return this.successor.hasNoEffect();
     if (this.phase !== "waiting" && this.phase !== "running") return false;
-    const { asks = [], changingAskCount = 0 } = this.#extras ?? {};
-    const changing = asks.filter(({ call }) => call?.isQuery === false);
-    if (changing.length !== changingAskCount) return false;
-    const answers = await Promise.all(changing.map(async ({ call }) => call!.hasNoEffect?.()));
-    return answers.every(Boolean);
-  }
-
-  /**
-   * Counts the nested calls that may have changed other entities.
-   * @param by 1 when a handler is called, −1 once that call is known not to have run
-   */
-  countChangingAsk(by: 1 | -1): void {
-    // Asks that are cancelled with the turn may still run.
-    if (!this.#isRevoked) this.#open().changingAskCount += by;
+    return this.callsIfAny?.haveNoEffect() ?? true;
   }
 
   /** How many calls the turn has made, plus the keys that it has used with `ctx.transact`. */
   get reachedCount(): number {
-    return (this.#extras?.askNumber ?? 0) + (this.joined?.length ?? 0);
-  }
-
-  /** Returns the number of the turn's next nested call, from 1. */
-  nextAskNumber(): number {
-    const extras = this.#open();
-    extras.askNumber += 1;
-    return extras.askNumber;
-  }
-
-  /**
-   * Registers a nested call. Set `call` on the result, so that aborting the turn cancels the call.
-   */
-  beginAsk(): OpenAsk {
-    const extras = this.#open();
-    const ask: OpenAsk = { call: undefined, place: extras.asks.length };
-    extras.asks.push(ask);
-    if (extras.asks.length === 1 && this.phase === "running") this.#watcher.beganAsking(this);
-    return ask;
-  }
-
-  endAsk(ask: OpenAsk): void {
-    const asks = this.#extras?.asks;
-    if (asks?.[ask.place] !== ask) return;
-    const last = asks.pop()!;
-    if (last === ask) return;
-    last.place = ask.place;
-    asks[ask.place] = last;
+    return (this.callsIfAny?.madeCount ?? 0) + (this.joined?.length ?? 0);
   }
 
   /**
@@ -698,7 +508,6 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
    */
   refuse(refusal: LatticeError): LatticeError {
     this.#open().refusal = refusal;
-    if (!this.#isRevoked) this.part?.calls.work?.threw(refusal);
     return refusal;
   }
 
@@ -744,29 +553,9 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.rollback;
   }
 
-  /** Counts a call or search from its start (1) until the handler gets its outcome (−1). */
-  countRead(by: 1 | -1): void {
-    if (!this.#isRevoked) this.#open().readCount += by;
-  }
-
-  get readCount(): number {
-    return this.#extras?.readCount ?? 0;
-  }
-
   /** Whether the turn was aborted while it waited for something other than calls and searches. */
   get wasStuck(): boolean {
-    return this.hasRun && this.wasAborted && this.readCount === 0;
-  }
-
-  noteFailedRead(error: unknown): void {
-    if (!(error instanceof LatticeError) || !(isCutShort(error) || error.indeterminate)) return;
-    if (this.missedRead === undefined || this.missedRead.code === "cancelled")
-      this.#open().missedRead = error;
-  }
-
-  /** The error of a call or search that was interrupted, so that another run may differ. */
-  get missedRead(): LatticeError | undefined {
-    return this.#extras?.missedRead;
+    return this.hasRun && this.wasAborted && (this.callsIfAny?.awaitedCount ?? 0) === 0;
   }
 
   noteDegradedRead(): void {
@@ -815,16 +604,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
  * call.
  */
 export class TurnExtras {
-  /** The nested calls that have not been answered yet. */
-  readonly asks: OpenAsk[] = [];
-  askNumber = 0;
-  askPath: AskPath | undefined = undefined;
-  shortId: string | undefined = undefined;
-  idReader: "handler" | "callee" | undefined = undefined;
-  work: Work | undefined = undefined;
-  occurrences: Map<string, number> | undefined = undefined;
-  changingAskCount = 0;
-  omitsSeen = false;
+  calls: OpenCalls | undefined = undefined;
+  work: HandlerWork | undefined = undefined;
   /** What `ctx.fail` threw. */
   refusal: LatticeError | undefined = undefined;
   /** The errors that the system threw into the handler and that may reach the caller unchanged. */
@@ -836,26 +617,17 @@ export class TurnExtras {
   isCutOff = false;
   rollback: Rollback | undefined = undefined;
   hadPrelude = false;
-  readCount = 0;
-  missedRead: LatticeError | undefined = undefined;
   hasDegradedRead = false;
   hasReadTime = false;
   joined: Turn[] | undefined = undefined;
   part: TransactionPart | undefined = undefined;
   successor: Turn | undefined = undefined;
-  heldKey: EntityAddress | undefined = undefined;
-  awaitedLocks: readonly Lock[] | undefined = undefined;
-  journal: Journal | undefined = undefined;
-  heldAsks: HeldAsk[] | undefined = undefined;
-  recordingKeys: Set<EntityName> | undefined = undefined;
   relayed: Relayed | undefined = undefined;
-  seen: readonly SeenPosition[] | undefined = undefined;
-  searched: Set<PartitionId> | undefined = undefined;
+  seen: SeenByCalls | undefined = undefined;
   trace: Trace | undefined = undefined;
   span: RecordedSpan | undefined = undefined;
 }
 
 const nothingToRun: readonly (() => void)[] = [];
-const nothingSeen: readonly SeenPosition[] = [];
 /** The maximum number of `ctx.afterCommit` calls in one run. */
 export const afterCommitMax = 256;

@@ -22,22 +22,20 @@ import { memoryShares } from "../../model/memory-shares.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Trace } from "../../definition/contexts.ts";
 import type { Draft } from "../../state/draft.ts";
-import { reentry, tooDeep } from "../context/ask.ts";
+import { reentry, tooDeep } from "./call-chain.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
-import { DeadlockDetector } from "./deadlock-detector.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { FetchWaits } from "./fetch-waits.ts";
 import { OpenTurns } from "./open-turns.ts";
 import { OutcomeCounts } from "./outcome-counts.ts";
-import type { Confirmation, Finding, Probe, Store, TurnOutcome } from "./ports.ts";
+import type { Confirmation, Store, TurnOutcome } from "./ports.ts";
 import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
 import { allowedMsOf, mayHaveRun, mayShed, LoadShedder } from "./load-shedder.ts";
 import { StatelessStore } from "./stateless-store.ts";
-import { Transactions } from "./transaction.ts";
 import { Turn, type TurnWatcher } from "./turn.ts";
 import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
@@ -57,35 +55,29 @@ import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import type { TurnEnds } from "./turn-answers.ts";
 import { TurnRunner } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
-import { KeyLocks } from "./key-locks.ts";
 import { isWaitingRoot, KeyLoadShedder } from "./key-load-shedder.ts";
-import { KeyWaits } from "./key-waits.ts";
-import { stallOf } from "../context/journal/endings.ts";
-import type { Opening } from "../context/journal/step.ts";
-import { TransactionQueues } from "./transaction-queues.ts";
-import type { TransactionPart } from "./transaction-part.ts";
+import type { TransactionPart } from "./transactor.ts";
+import { endRun } from "./run-ending.ts";
 
 /** How long a node with a full backlog works without yielding before it refuses clients' calls. */
 const fullSliceMsMax = 250;
 
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
-  readonly locks: KeyLocks;
-  readonly deadlockDetector: DeadlockDetector;
   readonly outcomes: OutcomeCounts;
+  readonly maker: TurnMaker;
+  /** The queues of the entities that an asynchronous turn or a transaction holds. Other entities have none. */
+  readonly queues = new TransientMap<EntityName, EntityQueue>();
   /** Whether calls are refused as on a stopped node, unless they are part of work that has begun. */
   refusesCalls = false;
   /** Is offered every outcome. If it returns true, it must pass one to `request.settle` itself. */
   holdsAnswer: ((turn: Turn, outcome: TurnOutcome) => boolean) | undefined = undefined;
   readonly #services: TurnServices;
   readonly #hooks: HookLists;
-  readonly #maker: TurnMaker;
   readonly #runner: TurnRunner;
   readonly #statelessRunner: TurnRunner;
   /** Runs the turns that are called within transactions. It is made on first use. */
   #partRunner: TurnRunner | undefined = undefined;
-  /** The queues of the entities that an asynchronous turn has locked. Other entities have none. */
-  readonly #queues = new TransientMap<EntityName, EntityQueue>();
   readonly #open: OpenTurns;
   #inFlightCount = 0;
   /** Whether new turns must wait, because a turn is running synchronously or turns are paused. */
@@ -95,8 +87,6 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #slice: TimeSlice;
   readonly #backlog = new Backlog();
   readonly #fetchWaits: FetchWaits;
-  readonly #keyWaits: KeyWaits;
-  readonly #transactionQueues: TransactionQueues;
   readonly #shedder = new LoadShedder();
   readonly #asyncCosts = new WeakMap<RegisteredOperation, AsyncCost>();
 
@@ -104,7 +94,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#services = services;
     this.#hooks = hooks;
     const { clock, timers } = services.platform;
-    this.#maker = new TurnMaker(services, hooks, this);
+    this.maker = new TurnMaker(services, hooks, this);
     this.#open = new OpenTurns(services.platform, this.#shedder);
     const onOpened = (): void => {
       for (const beforeTurns of hooks.beforeTurns) beforeTurns();
@@ -120,40 +110,6 @@ export class Turns implements TurnWatcher, TurnEnds {
         this.#takeUpIfFree();
       },
     });
-    this.locks = new KeyLocks({
-      all: this.#queues,
-      ageOf: (turn) =>
-        turn.ageTime > 0
-          ? turn
-          : { ageTime: services.store.timeAt(turn.request.arrivedAt), ageId: "" },
-      now: () => this.#now(),
-      watch: (queue) => this.deadlockDetector.watch(queue),
-      checksAll: services.settings.checksAll,
-      release: (queue, functionName) => {
-        this.#release(queue, functionName);
-        this.#takeUpIfFree();
-      },
-    });
-    this.deadlockDetector = new DeadlockDetector({
-      timers,
-      queueOf: (name) => this.#queues.get(name),
-      refuse: (turn, why) => this.abort(turn, this.#letGo(turn, why)),
-    });
-    this.#keyWaits = new KeyWaits({
-      refuse: (turn) => this.abort(turn, this.#letGo(turn)),
-      locks: this.locks,
-      deadlockDetector: this.deadlockDetector,
-      timeAt: (now) => services.store.timeAt(now),
-      soon: (turn, work) => this.#soon(turn, work),
-      begin: (turn) => this.#beginLocked(turn),
-    });
-    this.#transactionQueues = new TransactionQueues({
-      now: () => this.#now(),
-      afterJobs: (run) => void Promise.resolve().then(() => timers.defer(run)),
-      soon: (turn, work) => this.#soon(turn, work),
-      held: (turn) => this.#open.watchWaiting(turn, this.#now()),
-      place: (turn) => this.#placeLate(turn, this.#now()),
-    });
     this.#runner = this.#runnerOn(services.store);
     this.#statelessRunner = this.#runnerOn(new StatelessStore(services.store));
     this.meter = new TurnMeter(services, hooks);
@@ -162,13 +118,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #runnerOn(store: Store): TurnRunner {
     const services = store === this.#services.store ? this.#services : { ...this.#services, store };
-    const transactions = new Transactions(services, this.#hooks, {
-      turnOf: (request, operation) => this.#maker.turnOf(request, operation),
-      queueOf: (name) => this.#queues.get(name),
-      isHeld: (name) => this.#queues.get(name)?.isHeld === true && !this.#keyWaits.isOwnLock(name),
-      aborted: () => void (this.outcomes.abortedCount += 1),
-    });
-    return new TurnRunner(services, this.#hooks, this, transactions);
+    return new TurnRunner(services, this.#hooks, this);
   }
 
   #runnerOf(turn: Turn): TurnRunner {
@@ -178,11 +128,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     return isCalledPart
       ? (this.#partRunner ??= this.#runnerOn(this.#hooks.transactor!.store))
       : this.#runner;
-  }
-
-  /** Adds an entity to a running turn's commit, for `ctx.transact`. See `Transactions.join`. */
-  join(turn: Turn, address: EntityAddress): Turn {
-    return this.#runnerOf(turn).transactions.join(turn, address);
   }
 
   readonly spanBelow = (parent: string): Trace => spanBelow(parent, this.#services);
@@ -213,7 +158,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** The number of turns that are queued for the entity `name` or running asynchronously on it. */
   queuedCount(name: EntityName): number {
-    const queue = this.#queues.get(name);
+    const queue = this.queues.get(name);
     return queue === undefined ? 0 : queue.waitingCount + (queue.isHeld ? 1 : 0);
   }
 
@@ -221,7 +166,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   hasReplacedHandler(functionName: string, partition: PartitionId): boolean {
     const isThere = (address: EntityAddress): boolean =>
       address.partition === partition && address.functionName === functionName;
-    const locks = this.#queues.values().flatMap((queue) => queue.locks?.held ?? []);
+    const locks = this.queues.values().flatMap((queue) => queue.locks?.held ?? []);
     if (locks.some((lock) => isThere(lock.address) && lock.hasReplacedCode)) return true;
     return this.#open
       .values()
@@ -240,9 +185,9 @@ export class Turns implements TurnWatcher, TurnEnds {
    * @param partOf makes the turn a part of a transaction
    */
   submit(request: TurnRequest, partOf?: (turn: Turn) => TransactionPart): SubmittedTurn {
-    const operation = this.#maker.operationOf(request);
+    const operation = this.maker.operationOf(request);
     if (operation instanceof LatticeError) return refuse(request, operation);
-    const turn = this.#maker.turnOf(request, operation);
+    const turn = this.maker.turnOf(request, operation);
     if (partOf !== undefined) turn.part = partOf(turn);
     const refusal = this.#admission(turn);
     if (refusal !== undefined) {
@@ -277,7 +222,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     change: (draft: Draft) => void,
     done: (outcome: TurnOutcome) => void,
   ): void {
-    const turn = this.#maker.internalTurn(address, change, done);
+    const turn = this.maker.internalTurn(address, change, done);
     this.#inFlightCount += 1;
     if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
     else this.#arrive(turn);
@@ -341,55 +286,35 @@ export class Turns implements TurnWatcher, TurnEnds {
   restart(turn: Turn, partOf: (next: Turn) => TransactionPart): void {
     const next = new Turn(turn.request, turn.operation, turn, this);
     next.part = partOf(next);
-    this.#replace(turn, next, turn.isExclusive && !turn.isNested, this.#letGo(turn));
-  }
-
-  runAgain(turn: Turn, opening: Opening): void {
-    const error = failures.runsAgain(turn);
-    const isStored = this.#pauseCount === 0 && this.#runner.reopenJournal(turn, opening);
-    turn.journal = undefined;
-    if (!isStored) return this.#cutOff(turn, error);
-    const next = new Turn(turn.request, turn.operation, turn, this);
-    this.#replace(turn, next, this.#queues.get(turn.queueName)?.running === turn, error);
-  }
-
-  #replace(turn: Turn, next: Turn, keepsPlace: boolean, error: LatticeError): void {
     turn.successor = next;
+    this.outcomes.abortedCount += 1;
     this.#enlist(next);
-    if (keepsPlace) this.requeue(next);
-    this.#cutOff(turn, error);
-    if (!keepsPlace) this.#postpone(next, this.#now());
+    if (turn.isExclusive) this.requeue(next);
+    this.#cutOff(turn, failures.mustNotWait(turn));
+    if (!turn.isExclusive) this.#postpone(next, this.#now());
   }
 
-  /** Whether transactions wait in line, and are about to commit one by one. */
-  get hasRootsInLine(): boolean {
-    return !this.#transactionQueues.isEmpty;
+  /** Notes that a running handler has become a root, which has an earlier deadline and can be wounded. */
+  promoted(turn: Turn): void {
+    const queue = this.queues.get(turn.queueName);
+    if (queue?.running !== turn) return;
+    this.#open.watch(turn, this.#now());
+    this.#review(queue);
   }
 
-  metHeldKey(turn: Turn, held: EntityAddress): void {
-    const hasAwaited = this.#queues.get(turn.name)?.running === turn;
-    if (hasAwaited || this.#isStopped || !this.#keyWaits.mayWait(turn, held)) {
-      this.outcomes.abortedCount += 1;
-      return;
-    }
-    const next = (turn.successor = this.#maker.turnOf(turn.request, turn.operation));
-    this.#enlist(next);
-    this.#open.watch(next, this.#now());
-    this.#keyWaits.add(next, held);
+  /** Makes a turn that has arrived wait for `placeHeld`. */
+  holdBack(turn: Turn): void {
+    this.#open.watchWaiting(turn, this.#now());
   }
 
-  #beginLocked(turn: Turn): void {
-    const now = this.#now();
-    if (now >= this.#shedder.lastStartAt(turn))
-      return this.settle(turn, failed(this.#overdue(turn, now)));
-    turn.heldKey = undefined;
-    this.#beginUnlessMoving(turn, this.#queues.get(turn.name), now);
+  placeHeld(turn: Turn): void {
+    this.#placeLate(turn, this.#now());
   }
 
   /** Puts a turn that was about to run back at the front of its queue, which must be held. */
   requeue(turn: Turn): void {
     this.park(turn);
-    this.#queues.get(turn.queueName)!.pushFirst(turn);
+    this.queues.get(turn.queueName)!.pushFirst(turn);
   }
 
   /** Makes a turn that was about to run wait, until the returned function is called. */
@@ -399,13 +324,13 @@ export class Turns implements TurnWatcher, TurnEnds {
     turn.enter("waiting");
     this.#open.watch(turn, now);
     return () =>
-      this.#soon(turn, () => {
+      this.soon(turn, () => {
         if (turn.phase === "waiting") this.#begin(turn, undefined, this.#now());
       });
   }
 
   /** Does some work in a turn's share of the time when no turn is running, possibly at once. */
-  #soon(turn: Turn, work: () => void): void {
+  soon(turn: Turn, work: () => void): void {
     this.#backlog.addRest(turn, work);
     this.#takeUpIfFree();
   }
@@ -430,12 +355,12 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #endOverdue(turn: Turn): void {
-    const stall = stallOf(turn);
-    if (stall === undefined) return this.#cutOff(turn, failures.expired(turn));
-    turn.revoke(stall);
+    const error = turn.part?.isRoot === true ? turn.part.missedDeadline() : undefined;
+    if (error === undefined) return this.#cutOff(turn, failures.expired(turn));
+    turn.revoke(error);
     // It takes a moment to confirm the failure.
     turn.deadlineAt = this.#now() + limits.deadlineMsDefault;
-    this.#enter(turn, () => this.#runner.fail(turn, turn.refuse(stall)));
+    this.#enter(turn, () => this.#runner.fail(turn, turn.refuse(error)));
   }
 
   isConfirming(turn: Turn): void {
@@ -443,23 +368,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.meter.pause(turn, now);
     turn.span?.waitsForCopies();
     this.#open.watch(turn, now);
-  }
-
-  beganAsking(turn: Turn): void {
-    const queue = this.#queues.get(turn.queueName);
-    if (queue?.running !== turn) return;
-    if (queue.hasNested) this.locks.review(queue);
-    this.deadlockDetector.watch(queue);
-  }
-
-  /** Ends the waits for a key that are deadlocks, now or once that is known. */
-  #reviewWaits(queue: EntityQueue): void {
-    this.locks.review(queue);
-    this.deadlockDetector.watch(queue);
-  }
-
-  follow(turn: Turn, probe: Probe): Promise<Finding> {
-    return this.deadlockDetector.follow(turn, probe);
   }
 
   resume(turn: Turn, goOn: () => void): void {
@@ -484,8 +392,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     const now = this.#now();
     this.meter.pause(turn, now);
     const { address } = turn.request;
-    const queue = this.#queues.get(turn.queueName) ?? new EntityQueue(turn.name);
-    this.#queues.set(turn.name, queue);
+    const queue = this.queues.get(turn.queueName) ?? new EntityQueue(turn.name);
+    this.queues.set(turn.name, queue);
     turn.waitForPrelude();
     queue.pushFirst(turn);
     this.#open.watch(turn, now);
@@ -494,7 +402,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       this.#cutOff(turn, failure(outcome));
     };
     const request = ownTurn({ ...call, address, arrivedAt: now, deadlineAt: Infinity, settle });
-    const first = this.#maker.turnOf(
+    const first = this.maker.turnOf(
       request,
       turn.operation.function.operations.get(call.operation)!,
     );
@@ -516,7 +424,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       this.#release(queue, address.functionName);
     };
     store.confirmTerm(address, majority(settings.replicas), {
-      confirmed: (end) => this.#soon(turn, () => goOn(end)),
+      confirmed: (end) => this.soon(turn, () => goOn(end)),
     });
   }
 
@@ -639,21 +547,21 @@ export class Turns implements TurnWatcher, TurnEnds {
   #overdue(turn: Turn, now: number): LatticeError {
     if (!mayShed(turn)) return failures.expired(turn);
     this.#backlog.noteOverdue(turn);
-    this.#queues.get(turn.queueName)?.shedder?.noteLate(allowedMsOf(turn));
+    this.queues.get(turn.queueName)?.shedder?.noteLate(allowedMsOf(turn));
     return this.#shed(turn, now);
   }
 
   #shed(turn: Turn, now: number): LatticeError {
     this.#shedder.noteShed(turn, now);
-    const holder = this.#queues.get(turn.queueName)?.running;
+    const holder = this.queues.get(turn.queueName)?.running;
     return failures.shed(turn, now, mayHaveRun(turn, holder, this.#services.store));
   }
 
   /** Runs a turn, or queues it if its entity is busy. */
   #place(turn: Turn, now: number): void {
-    if (this.#transactionQueues.hold(turn)) return;
-    const mayWait = this.#queues.size > 0 && turn.isExclusive;
-    const queue = mayWait ? this.#queues.get(turn.queueName) : undefined;
+    if (this.#hooks.transactor?.lines.hold(turn) === true) return;
+    const mayWait = this.queues.size > 0 && turn.isExclusive;
+    const queue = mayWait ? this.queues.get(turn.queueName) : undefined;
     if (queue === undefined || (turn.operation.passesIntents === true && queue.hasIntent)) {
       this.#beginUnlessMoving(turn, undefined, now);
       if (turn.operation.isQuery && turn.request.series) this.#runSeries(turn, turn.request.series);
@@ -666,7 +574,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
     queue.push(turn);
     this.#open.watch(turn, this.#now());
-    if (turn.isNested) this.#reviewWaits(queue);
   }
 
   /** Runs the queries that follow `first` in one pass. Only those that cannot run now are scheduled. */
@@ -690,7 +597,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #waitRefusal(turn: Turn, queue: EntityQueue): LatticeError | undefined {
-    if (turn.operation.isInternal && !turn.isNested) return undefined;
+    // The caller of a nested one holds a key, and no lock tells of this wait.
+    if (turn.operation.isInternal) return turn.isNested ? failures.mustNotWait(turn) : undefined;
     if (queue.waitingCount >= limits.entityQueueMax) return failures.entityOverloaded(turn);
     if (isWaitingRoot(turn)) {
       const allowedMs = allowedMsOf(turn);
@@ -698,11 +606,6 @@ export class Turns implements TurnWatcher, TurnEnds {
         return this.#shed(turn, this.#now());
     }
     return undefined;
-  }
-
-  #letGo(turn: Turn, why?: "circle" | "unknown"): LatticeError {
-    this.outcomes.abortedCount += 1;
-    return failures.mustNotWait(turn, why);
   }
 
   /**
@@ -725,7 +628,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Starts a turn; `queue` is that of its entity, if there is one. */
   #begin(turn: Turn, queue: EntityQueue | undefined, now: number): void {
-    if (runsReplacedCode(turn) && !this.#maker.takeCurrentCode(turn)) {
+    if (runsReplacedCode(turn) && !this.maker.takeCurrentCode(turn)) {
       // The retry passes all checks anew, and so a timer waits for its handler, for example.
       this.settle(turn, failed(failures.redefined(turn)));
       return;
@@ -741,22 +644,19 @@ export class Turns implements TurnWatcher, TurnEnds {
     const pausedAt = this.#now();
     this.meter.pause(turn, pausedAt);
     this.#leaveTimeFor(turn, pausedAt);
-    if (turn.part?.isRoot === true) this.#transactionQueues.began(turn);
+    if (turn.part?.isRoot === true) this.#hooks.transactor!.lines.began(turn);
     if (runner !== this.#statelessRunner)
       this.#services.moves?.began(request.address.partition, turn, operation);
     if (turn.isExclusive) this.#holdEntity(turn, queue);
     this.#open.watch(turn, pausedAt);
+    const complete = (result: unknown): void =>
+      this.#enter(turn, () => runner.complete(turn, result));
+    const fail = (error: unknown): void => this.#enter(turn, () => runner.fail(turn, error));
     promise.then(
-      (result) => {
-        this.#enter(turn, () => {
-          runner.complete(turn, result);
-        });
-      },
-      (error: unknown) => {
-        const fail = (): void => this.#enter(turn, () => runner.fail(turn, error));
-        if (turn.journal === undefined) fail();
-        else turn.journal.beforeFailure(fail);
-      },
+      (result) =>
+        turn.hasOpenWork ? endRun(turn, true, result).then(complete, fail) : complete(result),
+      (error: unknown) =>
+        turn.part === undefined ? fail(error) : endRun(turn, false, error).catch(fail),
     );
   }
 
@@ -776,8 +676,18 @@ export class Turns implements TurnWatcher, TurnEnds {
   #holdEntity(turn: Turn, existing: EntityQueue | undefined): void {
     const queue = existing ?? new EntityQueue(turn.queueName);
     queue.running = turn;
-    if (existing === undefined) this.#queues.set(queue.name, queue);
-    this.#reviewWaits(queue);
+    if (existing === undefined) this.queues.set(queue.name, queue);
+    this.#review(queue);
+  }
+
+  #review(queue: EntityQueue): void {
+    if (queue.locks !== undefined) this.#hooks.transactor!.review(queue);
+  }
+
+  /** Lets the next turn or transaction have an entity that has lost a lock. */
+  unlocked(queue: EntityQueue, functionName: string): void {
+    this.#release(queue, functionName);
+    this.#takeUpIfFree();
   }
 
   /** Continues a turn whose promise settled, and then runs those that waited for its entity. */
@@ -812,32 +722,31 @@ export class Turns implements TurnWatcher, TurnEnds {
   #free(turn: Turn): void {
     this.#services.moves?.ended(turn.request.address.partition, turn);
     this.#freeEntity(turn);
-    if (turn.part?.isRoot === true) this.#transactionQueues.ended(turn);
+    if (turn.part?.isRoot === true) this.#hooks.transactor!.lines.ended(turn);
   }
 
   #freeEntity(turn: Turn): void {
-    const queue = this.#queues.get(turn.queueName);
+    const queue = this.queues.get(turn.queueName);
     if (queue?.running !== turn) return;
     queue.running = undefined;
-    if (queue.hasNested && turn.rollback?.isRetried === true) queue.hasGivenWay = true;
     queue.shedder?.noteReleased(turn.deadlineAt, allowedMsOf(turn), this.#now());
     this.#release(queue, turn.request.address.functionName);
   }
 
   /** Lets the next turn or transaction have an entity, unless one holds it. */
   #release(queue: EntityQueue, functionName: string): void {
-    this.locks.review(queue);
+    this.#review(queue);
     if (queue.isHeld) return;
     if (queue.waitingCount > 0) this.#backlog.addReleased(queue, functionName);
     else this.#forget(queue);
   }
 
   #forget(queue: EntityQueue): void {
-    if (this.#queues.get(queue.name) === queue) this.#queues.delete(queue.name);
+    if (this.queues.get(queue.name) === queue) this.queues.delete(queue.name);
   }
 
   #runQueue(queue: EntityQueue, now: number): void {
-    this.locks.review(queue);
+    this.#review(queue);
     if (queue.isHeld) return;
     if (queue.shedder !== undefined)
       for (const late of queue.shedder.lateRoots(queue, now))
@@ -857,10 +766,9 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** Aborts a waiting or running turn. The handler may keep running, but its context is revoked. */
   #cutOff(turn: Turn, error: LatticeError): void {
     if (!turn.beginCutOff()) return;
-    this.#queues.get(turn.queueName)?.drop(turn);
+    this.queues.get(turn.queueName)?.drop(turn);
     this.#backlog.remove(turn);
     turn.revoke(error);
-    if (turn.phase === "running" && this.#pauseCount === 0) this.#runner.interrupted(turn, error);
     this.settle(turn, failed(error));
     this.#free(turn);
     this.#takeUpIfFree();

@@ -310,8 +310,7 @@ const failureReason = optional(prose);
 export function writeFailure(to: Outgoing, failure: FailureMessage): void {
   to.bytes.varint(failure.id);
   failureCode.write(to, failure.code);
-  const { progress = 0 } = failure;
-  to.bytes.u8((failure.indeterminate ? 1 : 0) | progress);
+  to.bytes.u8(failure.indeterminate ? 1 : 0);
   milliseconds.write(to, failure.retryAfterMs);
   to.names.write(to.bytes, failure.node);
   to.names.write(to.bytes, failure.primary);
@@ -325,7 +324,7 @@ export function readFailure(from: Incoming): FailureMessage {
   const { bytes } = from;
   const id = bytes.varint();
   const code = failureCode.read(from);
-  const effects = bytes.u8();
+  const indeterminate = bytes.u8() !== 0;
   const retryAfterMs = bytes.varint();
   const node = from.names.read(bytes);
   const primary = from.names.read(bytes);
@@ -337,13 +336,12 @@ export function readFailure(from: Incoming): FailureMessage {
     id,
     code,
     message,
-    indeterminate: (effects & 1) !== 0,
+    indeterminate,
     retryAfterMs,
     node,
     primary,
     call,
     data: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
     ...(reason !== undefined && { reason }),
-    ...(effects > 1 && { progress: effects & ~1 }),
   };
 }

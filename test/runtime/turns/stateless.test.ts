@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
-import { chainFrom, entityOf, isHeld } from "../../../src/runtime/context/call-chain.ts";
+import { chainFrom, entityOf, isHeld } from "../../../src/runtime/turns/call-chain.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 
 const stock = defineFunction({

@@ -10,7 +10,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { Filling, Founding } from "../../../runtime/keeper.ts";
 import { outboxCaller, outboxSender } from "../../../runtime/outbox/outbox-caller.ts";
 import { isUnended } from "../../../runtime/turns/call-records.ts";
-import { endsAheadMsMax, untoldAskMs } from "../../../runtime/turns/retention.ts";
+import { endsAheadMsMax, lastingMs } from "../../../runtime/turns/retention.ts";
 import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import type { Commit, ImageEntity } from "../../../wire/replication-messages.ts";
 import { DamagedObject, type Archive } from "../archive.ts";
@@ -86,7 +86,7 @@ export async function loadInstant(load: Load): Promise<void> {
   const now = Math.ceil(Math.max(clock.wallNow(), savedAt));
   await extendReceipts(founding, now + receiptMs);
   // A handler that was running runs again, so the records of its asks must outlast the break.
-  if (now - savedAt > untoldAskMs / 2)
+  if (now - savedAt > lastingMs / 2)
     await extendRecords(founding, (record) => isUnended(record, savedAt), savedAt, now + receiptMs);
   const keys = founding.replicas.reduce((sum, { entityCount }) => sum + entityCount, 0);
   logger.info("loaded the cluster's state", { keys, ms: Math.round(clock.now() - startedAt) });

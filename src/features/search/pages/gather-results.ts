@@ -171,7 +171,7 @@ function call({ calls }: Runtime, { request, batch }: Gathering, key: string): P
   const { functionName, timeoutMs } = request;
   const { query: operation, input, requester } = batch;
   const metadata = metadataFor(requester);
-  const rest = { settled: 0, signal: undefined, noteSeen: request.requester?.noteSeen };
+  const rest = { isForced: false, signal: undefined, noteSeen: request.requester?.noteSeen };
   return new Promise((resolve) => {
     calls.ask({ functionName, key, operation, input, metadata, timeoutMs, ...rest }, (end) => {
       if (end.type === "failed") return resolve(failureOf(end.error));

@@ -50,7 +50,10 @@ export class KeyInterests {
     if (!noteEndOfRun(turn) && turn.wasStuck) this.#interests.fire(metadata.readTag, "stuck");
     // A query may catch the failure of a read that no node has recorded. And a node without a
     // majority may never learn that others serve its keys.
-    else if (turn.missedRead !== undefined || (outcome.type === "ok" && outcome.degraded))
+    else if (
+      turn.callsIfAny?.missedRead !== undefined ||
+      (outcome.type === "ok" && outcome.degraded)
+    )
       this.#interests.fireLater(metadata.readTag);
   }
 }

@@ -36,7 +36,6 @@ function performLater(
     .catch((error: unknown) => runtime.defects.note(error));
   return {
     isQuery: true,
-    follow: (probe) => made?.follow?.(probe) ?? null,
     cancel: (error) => {
       if (made !== undefined) return made.cancel(error);
       made = ended;

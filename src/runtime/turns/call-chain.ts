@@ -5,6 +5,8 @@
  */
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
 
 /**
  * The prefix that marks a stateless function's entry in a call chain. No function name can start
@@ -54,4 +56,20 @@ export function readable(link: string): string {
 
 function isMarked(link: string): boolean {
   return link.startsWith(holdsNothing) || link.startsWith(mayBeRead);
+}
+
+/** The error for a chain of calls that re-enters an entity that it has already locked. */
+export function reentry(name: string, chain: readonly string[]): LatticeError {
+  return new LatticeError(
+    "invalid_argument",
+    `${name} is already held by this chain of calls (${chain.map(entityOf).join(" → ")}): it would wait for ` +
+      `itself; pass what the call needs from that key in its input, use ctx.send, or move the work into one handler`,
+  );
+}
+
+export function tooDeep(label: string): LatticeError {
+  return new LatticeError(
+    "invalid_argument",
+    `${label}: calls may be nested at most ${limits.callDepthMax} deep; end the recursion, or let a handler go on with ctx.send`,
+  );
 }

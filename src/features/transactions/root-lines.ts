@@ -7,7 +7,9 @@
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import type { Turn } from "./turn.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { RootLines } from "../../runtime/turns/transactor.ts";
 
 /**
  * How many rounds of promise jobs the root ahead gets. Each of its asynchronous handlers needs one.
@@ -22,19 +24,7 @@ const waitMsMax = 100;
 /** With more turns in all lines, roots begin together, because only the backlog may hold a burst. */
 const waitingMax = 512;
 
-/** What the lines need from `Turns`. */
-interface Host {
-  now(): number;
-  /** Calls `run` when all promise jobs have run. */
-  afterJobs(run: () => void): void;
-  /** Does some work for a turn when no turn is running, possibly at once. */
-  soon(turn: Turn, work: () => void): void;
-  held(turn: Turn): void;
-  /** Runs or queues a turn that has left its line. */
-  place(turn: Turn): void;
-}
-
-export class TransactionQueue {
+export class RootLine {
   readonly partition: PartitionId;
   /** The root that the others wait for. If there is none, the next turn is about to be placed. */
   ahead: Turn | undefined;
@@ -46,17 +36,17 @@ export class TransactionQueue {
   }
 }
 
-export class TransactionQueues {
-  readonly #host: Host;
-  readonly #lines = new TransientMap<PartitionId, TransactionQueue>();
+export class Lines implements RootLines {
+  readonly #runtime: Runtime;
+  readonly #lines = new TransientMap<PartitionId, RootLine>();
   /** The last turn in line of each key. Later handlers of that key must not overtake it. */
   readonly #lastOfKey = new TransientMap<EntityName, Turn>();
   #waitingCount = 0;
   /** The turn that has left its line, while it is being placed. */
   #leaving: Turn | undefined = undefined;
 
-  constructor(host: Host) {
-    this.#host = host;
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
   }
 
   get isEmpty(): boolean {
@@ -72,7 +62,7 @@ export class TransactionQueues {
     if (!this.#belongsInLine(turn)) return false;
     const line = this.#lines.get(turn.request.address.partition);
     if (line === undefined) return false;
-    this.#host.held(turn);
+    this.#runtime.turns.holdBack(turn);
     this.#lastOfKey.set(turn.name, turn);
     this.#waitingCount += 1;
     const isFirst = line.waiting.push(turn) === 1;
@@ -83,9 +73,9 @@ export class TransactionQueues {
 
   /** New roots that may write line up, and so do the later calls that would wait for their keys. */
   #belongsInLine(turn: Turn): boolean {
-    const { isQuery, isTransaction = false } = turn.operation;
-    if (isQuery && !isTransaction) return false;
-    const isWritingRoot = isTransaction && !isQuery;
+    const { isQuery, mayBeRoot = false } = turn.operation;
+    if (isQuery && !mayBeRoot) return false;
+    const isWritingRoot = mayBeRoot && !isQuery;
     if (!isWritingRoot && this.#lastOfKey.get(turn.name) === undefined) return false;
     return turn !== this.#leaving && turn.part === undefined && !turn.isNested;
   }
@@ -94,7 +84,7 @@ export class TransactionQueues {
   began(root: Turn): void {
     const { partition } = root.request.address;
     if (!root.operation.isQuery && this.#lines.get(partition) === undefined)
-      this.#lines.set(partition, new TransactionQueue(partition, root));
+      this.#lines.set(partition, new RootLine(partition, root));
   }
 
   /** Notes a root that has committed or failed. */
@@ -105,37 +95,40 @@ export class TransactionQueues {
     if (root.successor === undefined || line.waiting.length === 0) this.#advance(line);
   }
 
-  #awaitAhead(line: TransactionQueue, ahead: Turn): void {
+  #awaitAhead(line: RootLine, ahead: Turn): void {
     const { request, deadlineAt } = line.waiting[0]!;
     const lastAt = request.arrivedAt + Math.min(waitMsMax, (deadlineAt - request.arrivedAt) / 4);
-    if (this.#waitingCount > waitingMax || this.#host.now() > lastAt) this.#advance(line);
+    if (this.#waitingCount > waitingMax || this.#runtime.platform.clock.now() > lastAt)
+      this.#advance(line);
     else this.#countRound(line, ahead, 1);
   }
 
-  #countRound(line: TransactionQueue, ahead: Turn, round: number): void {
+  #countRound(line: RootLine, ahead: Turn, round: number): void {
     if (line.ahead !== ahead) return;
     if (round > rounds.max) return this.#advance(line);
     const goOn = (): void => this.#countRound(line, ahead, round + 1);
-    this.#host.afterJobs(round % rounds.perSlice > 0 ? goOn : () => this.#host.soon(ahead, goOn));
+    const { turns, platform } = this.#runtime;
+    const next = round % rounds.perSlice > 0 ? goOn : () => turns.soon(ahead, goOn);
+    void Promise.resolve().then(() => platform.timers.defer(next));
   }
 
-  #advance(line: TransactionQueue): void {
+  #advance(line: RootLine): void {
     line.ahead = undefined;
     if (line.waiting.length === 0) this.#lines.delete(line.partition);
-    else this.#host.soon(line.waiting[0]!, () => this.#placeNext(line));
+    else this.#runtime.turns.soon(line.waiting[0]!, () => this.#placeNext(line));
   }
 
-  #placeNext(line: TransactionQueue): void {
+  #placeNext(line: RootLine): void {
     const turn = (this.#leaving = line.waiting.shift()!);
     this.#waitingCount -= 1;
     if (this.#lastOfKey.get(turn.name) === turn) this.#lastOfKey.delete(turn.name);
     try {
-      if (turn.phase === "waiting") this.#host.place(turn);
+      if (turn.phase === "waiting") this.#runtime.turns.placeHeld(turn);
     } finally {
       this.#leaving = undefined;
       // A root in its key's queue counts too. Otherwise the whole line would move into such queues.
       const isUnderWay = turn.phase === "running" || (turn.isQueued && line.waiting.length > 0);
-      if (isUnderWay && turn.operation.isTransaction === true) {
+      if (isUnderWay && (turn.operation.isTransaction === true || turn.part !== undefined)) {
         line.ahead = turn;
         if (line.waiting.length > 0) this.#awaitAhead(line, turn);
       } else this.#advance(line);

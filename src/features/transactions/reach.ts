@@ -1,0 +1,63 @@
+/** What the calls of one turn have left behind so far, on all nodes. */
+import type { NodeId } from "../../model/ids.ts";
+import type { BranchName, Footprint } from "./messages.ts";
+
+/** The calls that have changed nothing, and whose locks a sleep releases. */
+interface Reads {
+  readonly paths: string[];
+  readonly nodes: Set<NodeId>;
+  readonly searched: string[];
+}
+
+export class Reach implements Footprint {
+  readonly branches: BranchName[] = [];
+  readonly abandoned: string[] = [];
+  readonly changed: string[] = [];
+  /** The guards of the calls that have changed something, and so stay locked. */
+  readonly #searchedForGood: string[] = [];
+  #reads: Reads | undefined = undefined;
+
+  get searched(): readonly string[] {
+    return this.#searchedForGood.concat(this.#reads?.searched ?? []);
+  }
+
+  /** Whether any call still has a lock. */
+  get holdsKeys(): boolean {
+    return this.changed.length > 0 || this.#reads !== undefined;
+  }
+
+  /** Notes a branch. Returns false if its node has had another, whose locks are then lost. */
+  note(branch: BranchName): boolean {
+    const known = this.branches.find(([node]) => node === branch[0]);
+    if (known === undefined) this.branches.push(branch);
+    return known === undefined || known[1] === branch[1];
+  }
+
+  /** Adds a call that has ended. Returns false if locks are lost. */
+  add(path: string, { branches, abandoned, changed, searched }: Footprint): boolean {
+    let isWhole = true;
+    for (const branch of branches) isWhole = this.note(branch) && isWhole;
+    for (const one of abandoned) this.abandoned.push(one);
+    if (changed.length > 0) {
+      addNew(this.changed, changed);
+      addNew(this.#searchedForGood, searched);
+    } else if (branches.length > 0) {
+      const reads = (this.#reads ??= { paths: [], nodes: new Set(), searched: [] });
+      reads.paths.push(path);
+      for (const [node] of branches) reads.nodes.add(node);
+      addNew(reads.searched, searched);
+    }
+    return isWhole;
+  }
+
+  /** Returns the calls that have changed nothing since this was last asked. */
+  takeReads(): Pick<Reads, "paths" | "nodes"> | undefined {
+    const reads = this.#reads;
+    this.#reads = undefined;
+    return reads;
+  }
+}
+
+export function addNew(list: string[], more: readonly string[]): void {
+  for (const one of more) if (!list.includes(one)) list.push(one);
+}
