@@ -7,6 +7,7 @@ import {
   homeKeysOf,
   intentKeysOf,
   newest,
+  nextAttempt,
   termOf,
   tipOf,
   transactionOf,
@@ -66,8 +67,7 @@ export function goOn(world: World, broken: Switches, transaction: number, age: n
 /** Ends an attempt without a word to its intents, which must find out by themselves. */
 export function retry(world: World, run: Run): void {
   for (const primary of world.keys.flatMap(({ primaries }) => primaries)) unlock(primary, run);
-  const attempt = `${transactionOf(run.attempt)}.${Number(run.attempt.split(".")[1]) + 1}`;
-  Object.assign(run, { attempt, step: 0, terms: {} });
+  Object.assign(run, { attempt: nextAttempt(run.attempt), step: 0, terms: {} });
 }
 
 function unlock(primary: Primary, { attempt }: Run): boolean {
@@ -78,6 +78,7 @@ function unlock(primary: Primary, { attempt }: Run): boolean {
 
 const nameOf = ({ attempt }: Run): string => `T${transactionOf(attempt)}`;
 
+/** A wound restarts any holder that is still calling. T1 restarts only some of them: see `locks/`. */
 const lock: Step = ({ world, broken, program, run, at, term, primary }) => {
   const { attempt } = run;
   const { intent, writes } = tipOf(primary);
@@ -85,8 +86,7 @@ const lock: Step = ({ world, broken, program, run, at, term, primary }) => {
   const rivals = primary.locks.filter((held) => isExclusive || held.isExclusive);
   for (const younger of rivals.map((held) => transactionOf(held.attempt))) {
     const isCalling = world.runs[younger]!.step < world.programs[younger]!.keys.length;
-    if (younger > transactionOf(attempt) && isCalling && !broken["woundsNobody"])
-      retry(world, world.runs[younger]!);
+    if (younger > transactionOf(attempt) && isCalling) retry(world, world.runs[younger]!);
   }
   if (rivals.some((held) => primary.locks.includes(held))) return "waits";
   if (intent !== null && !broken["intentsLockNothing"]) return "waits";
@@ -127,7 +127,7 @@ const awaitIntent: Step = ({ broken, key, term }) =>
 const validate: Step = ({ world, broken, program, primary, run, key, term }) => {
   if (!unlock(primary, run) && !broken["trustsLostReadLocks"]) return "fails";
   world.released.push(run.attempt);
-  const onDisk = program.written.length > 0 && !broken["readsInMemory"];
+  const onDisk = program.written.length > 0 && !program.followsAcks && !broken["readsInMemory"];
   return confirm(key, term, onDisk) || broken["trustsDeposedReads"] ? "done" : "fails";
 };
 
@@ -158,7 +158,7 @@ const answer: Step = ({ world, broken, program, run, key, term }) => {
     if (term !== termOf(key)) return "fails";
     const isOwed = newest(key).decisions.some((attempt) => !isDelivered(world, attempt));
     if (isOwed && !broken["answersBeforeApplying"]) return "waits";
-    confirm(key, term, !broken["answersInMemory"]);
+    confirm(key, term, !program.followsAcks && !broken["answersInMemory"]);
   }
   const call = callOf(world, nameOf(run));
   call.isAnswered = true;

@@ -1,5 +1,7 @@
 /** For each rule of transactions, a trace that breaks a promise without it. */
 import type { Proof } from "../exploration/proof.ts";
+import { scenarios } from "./locks/scenarios.ts";
+import type { Scenario } from "./locks/world.ts";
 
 interface BrokenRule extends Proof {
   readonly fault: string;
@@ -7,13 +9,43 @@ interface BrokenRule extends Proof {
   readonly programCount?: number;
   /** Whether the transactions are those that call a key of their root's partition. */
   readonly hasHomeKeys?: boolean;
+  /** The handlers that take part, if the trace is one of the model of locks. */
+  readonly scenario?: Scenario;
 }
 
 export const brokenRules: Readonly<Record<string, BrokenRule>> = {
   woundsNobody: {
-    fault: "an older transaction waits for a younger one that is still calling",
+    fault: "an older transaction waits for a younger one that waits for it",
     promise: "X3",
-    trace: "go 0",
+    scenario: scenarios.wounds,
+    trace: "go 0; go 1; call 0 0; call 1 1",
+  },
+  forgetsWounds: {
+    fault: "a wound counts only if its holder is waiting at that moment",
+    promise: "X3",
+    scenario: scenarios.wounds,
+    trace:
+      "go 0; go 1; call 0 0; call 1 1; answer 0 0; answer 1 1; go 1; go 0; call 0 1; wound 1 1",
+  },
+  sparesPromoted: {
+    fault: "a call does not wound a holder that was a plain handler when it arrived",
+    promise: "X3",
+    scenario: scenarios.wounds,
+    trace: "go 0; go 1; call 0 0; call 1 1; answer 0 0; answer 1 1; go 0; call 0 1; go 1",
+  },
+  sparesReaders: {
+    fault:
+      "a reader that queues behind a plain handler does not wound the readers that hold the key",
+    promise: "X3",
+    scenario: scenarios.queues,
+    trace: "go 2; call 2 0; go 0; call 0 0; go 1; call 1 1",
+  },
+  restartsAtOnce: {
+    fault: "a wound restarts a holder that is not waiting",
+    promise: "X6",
+    scenario: scenarios.wounds,
+    trace:
+      "go 0; go 1; call 0 0; call 1 1; answer 0 0; answer 1 1; go 1; go 0; call 0 1; wound 1 1",
   },
   preparesWithoutLock: {
     fault: "a key stores an intent although its lock was lost",
@@ -148,5 +180,48 @@ export const brokenRules: Readonly<Record<string, BrokenRule>> = {
     fault: "a root says so before its term is on disk",
     promise: "X1",
     trace: "go 0; failover 0; go 0; go 0; go 0; go 0; ask 1; hear 1; go 0; go 0; go 0; cut 0 1",
+  },
+  keepsAbandoned: {
+    fault: "a branch keeps a call whose caller has given up",
+    promise: "X7",
+    scenario: scenarios.timeouts,
+    trace: "go 0; call 0 0; answer 0 0; go 0; call 0 0; timeout 0",
+  },
+  undoesOnlyToPrepare: {
+    fault: "a branch hears of abandoned calls only before it prepares",
+    promise: "X7",
+    scenario: scenarios.timeouts,
+    trace: "go 0; call 0 0; answer 0 0; go 0; call 0 0; call 0 1; timeout 0",
+  },
+  servesAbandoned: {
+    fault: "a branch runs an abandoned call that arrives late",
+    promise: "X7",
+    scenario: scenarios.timeouts,
+    trace:
+      "go 0; call 0 0; answer 0 0; go 0; timeout 0; go 0; timeout 0; go 0; timeout 0; go 0; call 0 0",
+  },
+  sleepsWithLocks: {
+    fault: "a handler keeps its read locks while it sleeps",
+    promise: "X3",
+    scenario: scenarios.sleeps,
+    trace: "go 1; call 1 0; answer 1 0; go 1; call 1 0; answer 1 0; go 1; call 1 1",
+  },
+  sleepReleasesChanges: {
+    fault: "a sleep also releases the keys that the handler has changed",
+    promise: "X2",
+    scenario: scenarios.sleeps,
+    trace: "go 1; call 1 0; answer 1 0; go 1; call 1 0; answer 1 0; go 1; call 1 1",
+  },
+  searchesUnguarded: {
+    fault: "a search does not lock its function's guard",
+    promise: "X8",
+    scenario: scenarios.guards,
+    trace: "go 0; go 1",
+  },
+  guardStaysShared: {
+    fault: "a transaction changes a function that it has searched under a shared guard",
+    promise: "X8",
+    scenario: scenarios.guards,
+    trace: "go 0; go 1; call 0 3; call 1 3",
   },
 };

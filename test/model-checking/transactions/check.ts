@@ -19,9 +19,10 @@ export function judge(world: World, broken: Switches): string | null {
 
 type Lists = readonly (readonly string[])[];
 
-function halfDone({ programs }: World, lists: Lists): string | undefined {
+function halfDone({ programs, runs }: World, lists: Lists): string | undefined {
   const wrong = programs.findIndex(({ written }, at) => {
     const effects = written.map((key) => lists[key]!.filter((name) => name.startsWith(`T${at}`)));
+    if (runs[at]!.mayBeLost && effects.flat().length === 0) return false;
     return effects.some((names) => names.length !== 1 || names[0] !== effects[0]![0]);
   });
   return wrong < 0 ? undefined : `X1 T${wrong} takes effect once on each key: ${lists.join(" | ")}`;

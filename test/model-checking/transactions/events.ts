@@ -14,6 +14,7 @@ import {
   termOf,
   tipOf,
   transactionOf,
+  type Attempt,
   type World,
 } from "./world.ts";
 
@@ -135,9 +136,31 @@ const steps: Readonly<Record<string, Step>> = {
       takeOver(key, keepsAll ? key.primaries[key.syncedTerm]!.log : key.synced);
       confirm(key, termOf(key), true);
     }
+    excuseAcks(world, at);
     return true;
   },
 };
+
+/**
+ * A power cut may take back a transaction that has waited for no disk, or what that has read in
+ * another partition. It may not take back a part of its changes.
+ */
+function excuseAcks(world: World, at: number): void {
+  const isCut = (key: number) => keysBeside(world, at).includes(world.keys[key]!);
+  for (const [transaction, { keys, followsAcks }] of world.programs.entries()) {
+    if (!followsAcks) continue;
+    const call = world.calls.find(({ name }) => name === `T${transaction}`);
+    if (isCut(keys[0]!)) {
+      if (call?.isAnswered) world.runs[transaction]!.mayBeLost = true;
+      continue;
+    }
+    for (const [attempt, reads] of Object.entries(world.reads)) {
+      if (transactionOf(attempt as Attempt) !== transaction) continue;
+      const kept = Object.entries(reads).filter(([key]) => !isCut(Number(key)));
+      world.reads[attempt as Attempt] = Object.fromEntries(kept);
+    }
+  }
+}
 
 const withVariants = ["go", "deliver", "ask", "failover", "cut"];
 

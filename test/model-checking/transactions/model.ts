@@ -6,6 +6,8 @@ import type { Budget } from "../exploration/search.ts";
 import { brokenRules } from "./broken-rules.ts";
 import { judge } from "./check.ts";
 import { apply, possible } from "./events.ts";
+import { lockMachineOf, lockProfile, lockSearchOf } from "./locks/machine.ts";
+import { scenarios } from "./locks/scenarios.ts";
 import { begin, newest, type Program, type World } from "./world.ts";
 
 /**
@@ -27,6 +29,17 @@ const homePrograms: readonly Program[] = [
   { keys: [0, 3, 1, 2], written: [0, 3, 1] },
   { keys: [3, 0, 1], written: [3, 1] },
   { keys: [1, 3, 0], written: [1, 3, 0] },
+  { keys: [3, 1, 0], written: [] },
+];
+
+/**
+ * Two roots change only the partition of keys 0 and 3, and wait for no disk. A third builds on
+ * their changes and does wait, and an audit reads them.
+ */
+const acksPrograms: readonly Program[] = [
+  { keys: [0, 3, 2], written: [0, 3], followsAcks: true },
+  { keys: [1, 3, 0, 2], written: [1, 2] },
+  { keys: [3, 0], written: [3, 0], followsAcks: true },
   { keys: [3, 1, 0], written: [] },
 ];
 
@@ -74,13 +87,15 @@ function searchOf(count: number, budget: Budget, all = programs): Model["searche
 
 export const transactionModel: Model = {
   subject: "transactions",
-  faults: "crashes, takeovers, deposed primaries, lost locks and power cuts",
+  faults: "crashes, takeovers, deposed primaries, lost locks, power cuts and timeouts",
   mutants: Object.fromEntries(
     Object.entries(brokenRules).map(([name, { fault }]) => [name, fault]),
   ),
   promiseOf: (name) => brokenRules[name]!.promise,
   prove: (name) => {
-    const { programCount = 3, hasHomeKeys, ...proof } = brokenRules[name]!;
+    const { programCount = 3, hasHomeKeys, scenario, ...proof } = brokenRules[name]!;
+    if (scenario !== undefined)
+      return holds(proof, lockMachineOf(scenario, {}), lockMachineOf(scenario, { [name]: true }));
     const all = hasHomeKeys ? homePrograms : programs;
     return holds(
       proof,
@@ -105,6 +120,11 @@ export const transactionModel: Model = {
       { go: 48, write: 6, read: 8, search: 6, deliver: 8, forget: 4, ask: 8, hear: 8 },
       homePrograms,
     ),
+    acks: profileOf(
+      { go: 48, write: 4, read: 6, deliver: 8, forget: 4, ask: 4, hear: 4 },
+      acksPrograms,
+    ),
+    locks: lockProfile,
   },
   searches: {
     faults: searchOf(1, { go: 14, failover: 1, cut: 1 }),
@@ -113,5 +133,11 @@ export const transactionModel: Model = {
     rivals: searchOf(2, { go: 24 }),
     homeFaults: searchOf(1, { go: 14, failover: 1, cut: 1 }, homePrograms),
     homeCalls: searchOf(1, { go: 12, write: 1, read: 1, search: 1 }, homePrograms),
+    acks: searchOf(1, { go: 10, write: 1, cut: 1 }, acksPrograms),
+    wounds: lockSearchOf(scenarios.wounds, 2),
+    queues: lockSearchOf(scenarios.queues, 3),
+    timeouts: lockSearchOf(scenarios.timeouts, 1),
+    sleeps: lockSearchOf(scenarios.sleeps, 2, { go: 8, wake: 1 }),
+    guards: lockSearchOf(scenarios.guards, 2),
   },
 };

@@ -34,9 +34,11 @@ export interface Key {
 }
 
 export interface Program {
-  /** The keys in the order of their calls. The first is the root. */
+  /** The keys in the order of their calls. The first is the root, which its handler holds from the start. */
   readonly keys: readonly number[];
   readonly written: readonly number[];
+  /** Whether it has no wrapper and changes only its root's partition, and so waits for no disk. */
+  readonly followsAcks?: boolean;
 }
 
 export interface Run {
@@ -44,6 +46,8 @@ export interface Run {
   step: number;
   /** The term in which each key was locked. */
   terms: Record<number, number>;
+  /** Whether its partition has lost power after an answer that waited for no disk. */
+  mayBeLost?: boolean;
 }
 
 /** A call as its client sees it. */
@@ -98,6 +102,8 @@ export function begin(programs: readonly Program[]): World {
 }
 
 export const transactionOf = (attempt: Attempt): number => parseInt(attempt);
+export const nextAttempt = (attempt: Attempt): Attempt =>
+  `${transactionOf(attempt)}.${Number(attempt.split(".")[1]) + 1}`;
 const partitionOf = (at: number): number => at % 3;
 export const termOf = ({ primaries }: Key): number => primaries.length - 1;
 export const tipOf = ({ log }: Primary): State => log.at(-1)!;

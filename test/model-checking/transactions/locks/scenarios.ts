@@ -1,0 +1,50 @@
+/** A few handlers for each rule of locks. */
+import type { Scenario } from "./world.ts";
+
+// prettier-ignore
+export const scenarios = {
+  /** Two roots call each other's key. A third closes a longer cycle, and changes a key that it has read. */
+  wounds: {
+    handlers: [
+      [["own", 0], ["change", 1], ["read", 2]],
+      [["own", 1], ["read", 2], ["change", 0]],
+      [["read", 2], ["read", 0], ["change", 2, 1]],
+    ],
+  },
+
+  /** A plain handler waits for a reader, and so holds up another reader that the first one needs. */
+  queues: {
+    handlers: [
+      [["own", 0]],
+      [["own", 1], ["read", 0]],
+      [["read", 0], ["change", 1]],
+    ],
+  },
+
+  /** A caller may give up a call and the one below it, and then calls the same keys. So may its rival. */
+  timeouts: {
+    hasTimeouts: true,
+    handlers: [
+      [["read", 0], ["change", 0, 1], ["change", 1], ["change", 2]],
+      [["change", 1], ["change", 0]],
+    ],
+  },
+
+  /** The second handler polls a key until the first has changed it. A third wants the key that the second has changed. */
+  sleeps: {
+    handlers: [
+      [["read", 2], ["change", 2], ["change", 1]],
+      [["change", 0], ["read", 0], ["poll", 1], ["change", 2]],
+      [["change", 0]],
+    ],
+  },
+
+  /** Two handlers search and then add a match. A third adds one before it searches. */
+  guards: {
+    handlers: [
+      [["search", 0, 1, 2], ["change", 0]],
+      [["search", 0, 1, 2], ["change", 1]],
+      [["own", 2], ["search", 0, 1, 2], ["change", 0]],
+    ],
+  },
+} as const satisfies Record<string, Scenario>;
