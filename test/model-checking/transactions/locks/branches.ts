@@ -9,6 +9,7 @@ import {
   type Call,
   type Hold,
   type Key,
+  type Run,
   type World,
 } from "./world.ts";
 
@@ -20,9 +21,9 @@ export function branchOf({ keys }: World, at: number, attempt: Attempt): Branch 
 }
 
 export function arrive(world: World, broken: Switches, at: number, call: Call): void {
-  const { attempt, name, verb, abandoned } = call;
+  const { attempt, name, verb } = call;
   const branch = branchOf(world, at, attempt);
-  if (!broken["undoesOnlyToPrepare"]) undo(world, broken, at, attempt, abandoned);
+  if (!broken["undoesOnlyToPrepare"]) undo(world, broken, at, call);
   if (branch.abandoned.includes(name) && !broken["servesAbandoned"]) return;
   if (mayRun(world.keys[at]!, call)) return run(world, at, call);
   world.keys[at]!.waiting.push(call);
@@ -37,8 +38,7 @@ export function undo(
   world: World,
   broken: Switches,
   at: number,
-  attempt: Attempt,
-  names: readonly string[],
+  { attempt, abandoned: names }: Call | Run,
 ): void {
   if (broken["keepsAbandoned"]) return;
   const branch = branchOf(world, at, attempt);

@@ -114,7 +114,7 @@ const keysOf = (calls: readonly Call[]): number[] => [
 /** The steps of a commit reach only the known branches. The others are dropped after it. */
 const commitSteps: readonly ((world: World, broken: Switches, run: Run) => void)[] = [
   function undoAbandoned(world, broken, run) {
-    for (const at of keysOf(run.answered)) undo(world, broken, at, run.attempt, run.abandoned);
+    for (const at of keysOf(run.answered)) undo(world, broken, at, run);
     runAlone(world, run);
   },
 
