@@ -1,6 +1,6 @@
 /**
  * The `ctx` of handlers and queries. A query's context shows state but cannot change
- * it; `now`, `random` and `sleep` exist so that functions can be replayed in the simulator. Once
+ * it; `now`, `random` and `sleep` exist so that functions are reproducible in the simulator. Once
  * the run is aborted, every use of the context throws `cancelled`. After a run that ended by itself, as
  * in `afterCommit`, `key`, `caller`, `callId`, `log`, `trace`, `now` and `random` still work. Members can be
  * destructured: `({ state, send }, input) => …`.
@@ -33,19 +33,21 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   readonly trace: Trace;
   /**
    * Returns the cluster's time in milliseconds since the epoch. It never goes backwards within a run.
-   * A handler that runs again gets the times that it had read before its last effect on another key.
+   * A handler that runs again reads new times.
    */
   readonly now: () => number;
   /**
-   * Returns a uniform random number in [0, 1). A handler that runs again gets the same numbers, if it
-   * has changed another key since. In a test cluster they are determined by the seed.
+   * Returns a uniform random number in [0, 1). A handler that runs again gets new numbers. In a
+   * test cluster they are determined by the seed.
    */
   readonly random: () => number;
   /**
-   * Returns a handle for calling another entity and awaiting the result inside this run. The other
-   * entity's changes stay, even if this run fails. Meanwhile a handler keeps its own entity locked;
-   * a query can only call queries. A call fails with the target's error, or with `invalid_argument`
-   * if it re-enters an entity whose handler waits for it, or nests more than 16 deep.
+   * Returns a handle for calling another entity and awaiting the result inside this run. In a
+   * handler with state, or under `transaction`, the call takes effect together with this run or not
+   * at all, and locks the other entity until then, unless that is `autonomous`. A query can only
+   * call queries. A call fails with the target's error, or with `invalid_argument` if it re-enters
+   * an entity whose handler waits for it, nests more than 16 deep, or comes from a handler of an
+   * autonomous function.
    * @example
    * ```ts
    * import { crdt, defineFunction } from "latticework";
@@ -61,9 +63,10 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    */
   readonly get: <F extends AnyFunction>(target: F, key: string) => AskHandle<F>;
   /**
-   * Refuses the call by throwing: the caller gets the code, message and data, and no change of the
-   * handler takes effect. TypeScript narrows types after it only if `ctx` has a type annotation.
-   * Elsewhere, write `return ctx.fail(…)` or `value ?? ctx.fail(…)`.
+   * Refuses the call by throwing: the caller gets the code, message and data, and the handler's
+   * changes and calls are undone, except calls to `autonomous` functions. TypeScript narrows types
+   * after it only if `ctx` has a type annotation. Elsewhere,
+   * write `return ctx.fail(…)` or `value ?? ctx.fail(…)`.
    * @example
    * ```ts
    * import { crdt, defineFunction } from "latticework";
@@ -121,10 +124,10 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
   readonly cancelTask: (id: string) => boolean;
   /**
    * An idempotency key that identifies this call to outside services: 32 hexadecimal digits. It
-   * stays the same when the handler runs again after a crash, and differs between calls. It is
-   * `undefined` for calls that are not deduplicated, since their retries cannot be recognized. For
-   * the same reason, a stateless function gets it only for calls delivered from an outbox, such as
-   * those of `ctx.send`.
+   * stays the same when the handler runs again, and differs between calls. In a handler that another
+   * has called, it depends on the input, so do not make that from `Date.now()` or `Math.random()`.
+   * It is `undefined` for calls that are not deduplicated, since their retries cannot be recognized.
+   * For the same reason, a stateless function gets it only in a transaction, such as a send.
    */
   readonly callId: string | undefined;
   /**
@@ -150,8 +153,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
   readonly send: <F extends AnyFunction>(target: F, key: string) => Sender<F>;
   /**
    * Adds another key to this run's transaction, to read and change it: all keys change, or none
-   * does. It must have the same `{tag}` as this key, neither function may have `whenSplit: "serve"`, and
-   * the handler must be synchronous unless it runs within a `transaction`.
+   * does. It must have the same `{tag}` as this key, and neither function may be `autonomous`.
    *
    * @throws LatticeError `invalid_argument` if one of these conditions is not met; `aborted` while
    *   that key is busy. The handler then runs again, even if it catches the error
@@ -274,8 +276,9 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    */
   readonly expireIn: (ms: number) => void;
   /**
-   * Resolves after `ms` milliseconds, from 0 to 300,000. Meanwhile the entity stays locked. Fails with
-   * `invalid_argument` for an invalid duration.
+   * Resolves after `ms` milliseconds, from 0 to 300,000. Meanwhile the entity stays locked. Keys
+   * that the handler has only read are released, and may change, unless it runs under `transaction`.
+   * Fails with `invalid_argument` for an invalid duration.
    */
   readonly sleep: (ms: number) => Promise<void>;
   /**
@@ -347,8 +350,8 @@ export type StatelessQueryContext = Pick<
 >;
 
 /**
- * The `ctx` of handlers of a function without state. Nothing is committed, so there is no state to
- * change and no outbox for `send`.
+ * The `ctx` of handlers of a function without state. There is no state to change, and no
+ * outbox for `send`.
  */
 export type StatelessContext = StatelessQueryContext &
   Pick<HandlerContext<Shape>, "sleep" | "callId">;

@@ -343,7 +343,9 @@ export interface NestedSearchOptions {
 
 /**
  * Searches that work like a client's, but take a function's definition, need no grant, and cannot
- * be watched. They do not see the changes of the running handler, and wait for no key's lock.
+ * be watched. In a handler they take locks, unless `readFrom` is "primary" or "any": `queryMany`
+ * locks its keys, and handlers that both search and change a function exclude each other. `find`
+ * and `total` do not see the changes of the running handler or of its calls.
  */
 export interface FunctionSearcher {
   /** Finds the keys whose indexed values meet all conditions. Fails as `client.find` does. */

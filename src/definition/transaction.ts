@@ -12,12 +12,13 @@ export interface Transactional<C, A extends readonly unknown[], R, I = never> {
 }
 
 /**
- * Makes all that a handler does, and all that it calls with `ctx.get`, take effect together or not
- * at all, as if nothing else ran meanwhile. Around a query, it reads several keys at one moment.
+ * Makes a handler of a function without state take effect together with all that it calls, or not
+ * at all, as a handler with state always does. Around a query, it reads several keys at one moment.
  *
- * A function with `whenSplit: "serve"` cannot take part. After a conflict the
- * handlers run again, so leave outside effects to `ctx.afterCommit` or a task. Await all that
- * you begin, or the transaction fails with `invalid_argument`. The full order of wrappers is
+ * It also makes any handler stricter, with all that it calls: the answer waits for a majority and
+ * its disks, locks last across `ctx.sleep`, only refusals can be caught, an uncaught refusal is
+ * passed on, and a call of a handler that is not awaited fails with `invalid_argument`. An
+ * `autonomous` function cannot use it. The full order of wrappers is
  * `internal(transaction(handler(schema, run)))`.
  * @throws LatticeError `invalid_argument` for anything but a function
  * @example
@@ -26,12 +27,13 @@ export interface Transactional<C, A extends readonly unknown[], R, I = never> {
  *
  * const wallet = defineFunction({
  *   state: { balance: crdt.counter() },
+ *   handlers: { add: internal((ctx, amount: number) => ctx.state.balance.add(amount)) },
+ * });
+ * const bank = defineFunction({
  *   handlers: {
- *     receive: internal((ctx, amount: number) => ctx.state.balance.add(amount)),
- *     tip: transaction(async (ctx, to: string): Promise<void> => {
- *       await ctx.get(wallet, to).receive(1);
- *       if (ctx.state.balance.value < 1) ctx.fail("failed_precondition", "too little");
- *       ctx.state.balance.add(-1);
+ *     tip: transaction(async (ctx, to: string) => {
+ *       await ctx.get(wallet, ctx.key).add(-1);
+ *       await ctx.get(wallet, to).add(1);
  *     }),
  *   },
  * });

@@ -52,7 +52,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     effect: "if `indeterminate`",
     retried: "yes",
     advice:
-      "Handlers or transactions waited for each other, and the youngest call was aborted; or `ctx.transact` could not wait for a key. If this persists, use `transaction` or `ctx.send`, or always call keys in the same order.",
+      "The call gave way to an older one that wanted the same key. If this persists, keep handlers short, use `ctx.send`, or always call keys in the same order.",
   },
   deadline_exceeded: {
     effect: "if `indeterminate`",
@@ -93,7 +93,8 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
   too_large: {
     effect: "no",
     retried: "no",
-    advice: "Send smaller parts, or move state to a table or to more keys.",
+    advice:
+      "Send smaller parts, call fewer keys in one handler, or move state to a table or to more keys.",
   },
   incompatible: {
     effect: "no",
