@@ -65,8 +65,8 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   /**
    * Refuses the call by throwing: the caller gets the code, message and data, and the handler's
    * changes and calls are undone, except calls to `autonomous` functions. TypeScript narrows types
-   * after it only if `ctx` has a type annotation. Elsewhere,
-   * write `return ctx.fail(…)` or `value ?? ctx.fail(…)`.
+   * after it only if `ctx` has a type annotation. Elsewhere, write `return ctx.fail(…)` or
+   * `value ?? ctx.fail(…)`.
    * @example
    * ```ts
    * import { crdt, defineFunction } from "latticework";
