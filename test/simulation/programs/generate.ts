@@ -1,9 +1,8 @@
-/** Draws the program of a seed. The README says which programs are left out, and why. */
+/** Draws the program of a seed. Each of its jobs can succeed in the end. */
 import { randomBelow, type Random } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import {
   isLease,
-  type Add,
   type Block,
   type Caller,
   type Fault,
@@ -13,8 +12,8 @@ import {
   type Step,
 } from "./program.ts";
 
-const busyLedgers = ["a", "b", "c"];
-const busyDesks = ["w", "x", "y", "z"];
+const busyLedgers = ["ledger/a", "ledger/b", "ledger/c", "cart/a", "tally/a"];
+const busyDesks = ["desk/w", "desk/x", "desk/y", "desk/z"];
 const callers: readonly Caller[] = [
   "client",
   "idempotency key",
@@ -24,9 +23,7 @@ const callers: readonly Caller[] = [
   "onExpire",
   "task",
 ];
-/** An operator retries the work of these, which gives it a new `ctx.callId`. */
-const redelivered: ReadonlySet<Caller> = new Set(["send", "event", "timer", "onExpire"]);
-/** How many desks may be below a root call. */
+/** How many calls and other blocks may surround a step. */
 const depthMax = 2;
 
 class Dice {
@@ -44,7 +41,7 @@ class Dice {
     return min + randomBelow(this.#random, max - min + 1);
   }
 
-  pick<T>(values: readonly T[]): T {
+  pick<const T>(values: readonly T[]): T {
     return values[randomBelow(this.#random, values.length)]!;
   }
 
@@ -53,238 +50,227 @@ class Dice {
   }
 }
 
+type Head = Omit<Job, "steps">;
+
 export function programOf(seed: number): Program {
   const dice = new Dice(seed);
-  const spanMs = dice.pick([50, 400, 1_500]);
-  const heads = dice.several(3, 7, (index) => {
-    const [name, caller] = [`j${index + 1}`, dice.pick(callers)];
-    // Keys expire together, so that their handlers can meet.
-    if (caller === "onExpire") return { name, caller, key: `lease-${name}`, startAt: spanMs };
-    return { name, caller, key: dice.pick(busyDesks), startAt: dice.between(0, spanMs) };
+  const spanMs = dice.pick([50, 400, 1_500, 4_000]);
+  const heads = dice.several(3, 7, (index) => headOf(dice, `j${index + 1}`, spanMs));
+  const desks = [...busyDesks, ...heads.map(({ key }) => key).filter(isLease)];
+  const tills = dice.several(0, dice.pick([0, 5]), (index): Head => {
+    const name = `t${index + 1}`;
+    return { name, caller: "client", key: `till/${name}`, startAt: dice.between(0, spanMs + 300) };
   });
-  const leases = heads.map(({ key }) => key).filter(isLease);
-  const jobs = heads.map((head) => new JobWriter(dice, head, [...busyDesks, ...leases]).job());
-  const tills = dice.chance(0.5) ? dice.several(2, 8, (index) => tillOf(dice, index, spanMs)) : [];
-  return { seed, jobs: [...jobs, ...tills], faults: dice.chance(0.75) ? faultsOf(dice, jobs) : [] };
+  const jobs = [...heads, ...tills].map((head) => new JobWriter(dice, head, desks).job());
+  return { seed, jobs, faults: dice.chance(0.75) ? faultsOf(dice, jobs) : [] };
 }
 
-/** A transaction that holds a few busy keys for a while. */
-function tillOf(dice: Dice, index: number, spanMs: number): Job {
-  const name = `t${index + 1}`;
-  const steps = dice.several(1, 3, (place): Step => {
-    const common = { tag: `${name}.${place + 1}`, blocks: [[]] };
-    if (dice.chance(0.2)) return { ...common, type: "call", key: dice.pick(busyDesks) };
-    return { ...common, type: "add", key: dice.pick(busyLedgers), how: "once" };
-  });
-  steps.push({ type: "sleep", ms: dice.between(10, 150), blocks: [] });
-  const startAt = dice.between(0, spanMs + 300);
-  return { name, caller: "transaction", key: name, startAt, refuses: false, steps };
+function headOf(dice: Dice, name: string, spanMs: number): Head {
+  const caller = dice.pick(callers);
+  // Keys expire together, so that their handlers can meet.
+  if (caller === "onExpire") return { name, caller, key: `desk/lease-${name}`, startAt: spanMs };
+  const head = { name, caller, key: dice.pick(busyDesks), startAt: dice.between(0, spanMs) };
+  if (dice.chance(0.5)) return head;
+  if (caller === "send") return { ...head, key: `clerk/${name}` };
+  return caller === "client" || caller === "idempotency key" ? { ...head, key: "kiosk/k" } : head;
 }
 
 function faultsOf(dice: Dice, jobs: readonly Job[]): Fault[] {
-  let hasCrashed = false;
-  return dice.several(1, 3, (index) => {
-    // The nodes have no disks, so a second crash could lose what was acknowledged.
-    const type = !hasCrashed && dice.chance(0.6) ? "crash" : dice.pick(["pause", "split"] as const);
-    hasCrashed ||= type === "crash";
-    return {
-      type,
-      job: index === 0 ? dice.pick(jobs).name : undefined,
-      afterMs: dice.between(0, dice.pick([15, 80, 300])),
-      ledger: dice.chance(0.25) ? dice.pick(busyLedgers) : undefined,
-      forMs: dice.between(500, dice.pick([3_000, 12_000])),
-    };
-  });
+  return dice.several(1, 4, (index) => ({
+    type: dice.pick(["crash", "crash", "crash", "pause", "split"]),
+    job: index === 0 ? dice.pick(jobs).name : undefined,
+    afterMs: dice.between(0, dice.pick([15, 80, 300])),
+    key: dice.chance(0.25) ? dice.pick(busyLedgers) : undefined,
+    forMs: dice.between(100, dice.pick([500, 500, 3_000, 3_000, 12_000])),
+  }));
 }
 
-type Head = Pick<Job, "name" | "caller" | "key" | "startAt">;
+/** Where a step stands. */
+interface Scope {
+  /** The key of its handler, and then the keys that wait for that handler. */
+  readonly keys: readonly string[];
+  /** How many calls and other blocks surround it. */
+  readonly depth: number;
+  /** Whether its handler may sleep beside it, which would release what it has read. */
+  readonly isParallel: boolean;
+}
+
+function inside(scope: Scope, changes: Partial<Scope> = {}): Scope {
+  return { ...scope, depth: scope.depth + 1, ...changes };
+}
 
 /** Draws the steps of one root call. */
 class JobWriter {
   readonly #dice: Dice;
   readonly #head: Head;
-  /** The keys that the job has not called yet. */
-  #desks: readonly string[];
-  #ledgers: readonly string[] = busyLedgers;
-  /** A straight job neither catches nor branches, so it may change a ledger several times. */
-  readonly #isStraight: boolean;
-  /** Whether the job may be refused for a while, so that it has to be retried. */
+  readonly #desks: readonly string[];
+  /** Two of the styles keep their calls' ids: one never branches, and one draws nothing from `ctx`. */
+  readonly #style: "straight" | "plain" | "wild";
+  /** A handler that is wrapped in `transaction` can catch only refusals, and cannot poll. */
+  readonly #isWrapped: boolean;
+  /** Whether the job may fail for a while, so that it has to be retried. */
   readonly #mayFail: boolean;
-  readonly #opensAt: number | undefined;
-  readonly #sources: readonly Source[];
+  /** A search misses the bookings of its own job, so a job books once. */
+  #hasBooked = false;
   #tagCount = 0;
-  #ownLedgerCount = 0;
 
   constructor(dice: Dice, head: Head, desks: readonly string[]) {
     this.#dice = dice;
     this.#head = head;
-    this.#desks = desks.filter((key) => key !== head.key);
-    this.#isStraight = dice.chance(0.3);
-    this.#mayFail = dice.chance(0.5);
-    this.#opensAt = this.#mayFail && dice.chance(0.2) ? this.#soon() : undefined;
-    const keepsId = !redelivered.has(head.caller) || !this.#mayFail;
-    const draws = ["ctx.now()", "ctx.random()"] as const;
-    this.#sources =
-      this.#opensAt === undefined ? [...draws, ...(keepsId ? ["ctx.callId" as const] : [])] : [];
+    this.#desks = desks;
+    this.#style = dice.pick(["straight", "plain", "wild", "wild"]);
+    this.#isWrapped = head.key.startsWith("till/");
+    this.#mayFail = dice.chance(0.4);
   }
 
   job(): Job {
-    const { caller, key } = this.#head;
     const dice = this.#dice;
-    const partners =
-      isLease(key) && dice.chance(0.6) ? this.#desks.filter(isLease).slice(0, 1) : [];
-    const steps = [
-      ...partners.map((partner) => this.#call(partner, depthMax)),
-      ...this.#block(key, 0, 3),
-    ];
+    const { key } = this.#head;
+    const scope = { keys: [key], depth: this.#isWrapped ? 1 : 0, isParallel: false };
+    const partners = this.#desks.filter((other) => isLease(key) && isLease(other) && other !== key);
+    const steps = this.#block(scope, 3);
+    if (partners.length > 0 && dice.chance(0.6)) steps.unshift(this.#call(scope, partners[0]));
+    if (this.#mayFail && dice.chance(0.5)) steps.push(this.#closed(scope));
     if (dice.chance(0.6)) steps.push(this.#sleep());
-    // Nothing is kept of a timer that calls `ctx.fail`.
-    const refuses = caller !== "timer" && caller !== "onExpire" && dice.chance(0.5);
-    return { ...this.#head, refuses, opensAt: this.#opensAt, steps };
+    return { ...this.#head, steps };
   }
 
-  /** @param depth how many calls and other blocks surround the block */
-  #block(desk: string, depth: number, countMax = 2): Step[] {
-    return this.#dice.several(1, countMax, () => this.#steps(desk, depth)).flat();
+  #block(scope: Scope, countMax = 2): Step[] {
+    return this.#dice.several(1, countMax, () => this.#steps(scope)).flat();
   }
 
-  #steps(desk: string, depth: number): Step[] {
+  #steps(scope: Scope): Step[] {
     const dice = this.#dice;
-    const simple = ["add", "add", "sleep", "start", "wait"] as const;
-    const nested = ["call", "call", "call", "parallel", "parallel", "fan", "fan"] as const;
-    const catching = this.#isStraight
-      ? (["twice"] as const)
-      : (["try", "try", "try", "if", "if"] as const);
-    const inner = (): Step[] => this.#block(desk, depth + 1);
-    switch (dice.pick(depth < depthMax ? [...simple, ...nested, ...catching] : simple)) {
+    const simple = ["add", "add", "add", "twice", "book", "sleep", "start", "wait"] as const;
+    const calls = ["call", "call", "call", "call"] as const;
+    const forks = ["parallel", "parallel", "try", "try", "try", "try", "if", "if"] as const;
+    const nested = this.#style === "straight" ? calls : [...calls, ...forks];
+    switch (dice.pick(scope.depth < depthMax ? [...simple, ...nested] : simple)) {
       case "add":
         return [this.#add()];
       case "twice":
-        return Array<Step>(2).fill(this.#add({ value: undefined }));
+        return Array<Step>(2).fill(this.#add());
+      case "book":
+        return [this.#hasBooked || scope.isParallel ? this.#add() : this.#book()];
       case "sleep":
         return [this.#sleep()];
-      case "wait":
-        if (this.#mayFail && dice.chance(0.5)) return [this.#refused()];
-        return [
-          this.#add({
-            how: "poll",
-            opensAt: dice.chance(0.2) ? dice.between(10_000, 16_000) : this.#soon(),
-          }),
-        ];
       case "start":
-        return [isLease(desk) ? this.#add() : this.#start()];
+        return [this.#start(scope)];
+      case "wait":
+        if (this.#mayFail) return [this.#closed(scope)];
+        return [this.#isWrapped || dice.chance(0.5) ? this.#sleep() : this.#poll()];
       case "call":
-        return [this.#desks.length === 0 ? this.#add() : this.#call(dice.pick(this.#desks), depth)];
-      case "parallel":
-        return [
-          {
-            type: "parallel",
-            blocks: dice.several(2, 3, () => [
-              this.#add({ holdMs: dice.between(1, 40) }),
-              ...inner(),
-            ]),
-          },
-        ];
-      case "fan":
-        return [this.#fan()];
-      case "if": {
-        const isOpen = `await run.isOpen(${this.#soon()})`;
-        const tests = this.#opensAt === undefined ? ["last % 2 === 0", isOpen] : [isOpen];
-        if (this.#sources.length > 0) tests.push("ctx.random() < 0.5");
-        return [{ type: "if", test: dice.pick(tests), blocks: [inner(), inner()] }];
+        return [this.#call(scope)];
+      case "parallel": {
+        const branch = (): Block => this.#block(inside(scope, { isParallel: true }));
+        return [{ type: "parallel", blocks: dice.several(2, 3, branch) }];
       }
-      case "try": {
-        const undone = dice.several(1, 2, () =>
-          this.#add({ how: dice.pick(["once", "once", "retry"]) }),
-        );
-        if (dice.chance(0.25))
-          return [{ type: "try", goesOn: true, blocks: [undone, [this.#refused()]] }];
-        const risky = this.#mayFail && dice.chance(0.6) ? [this.#refused()] : this.#risky(depth);
-        return [{ type: "try", goesOn: false, blocks: [undone, risky] }];
+      case "try":
+        return [{ type: "try", blocks: [[this.#risky(scope)], this.#block(inside(scope), 1)] }];
+      case "if": {
+        const blocks = [this.#block(inside(scope)), this.#block(inside(scope))];
+        return [{ type: "if", test: this.#test(), blocks }];
       }
     }
   }
 
-  /** Branches on keys of their own. Their first calls end in any order, and their second are slow. */
-  #fan(): Step {
+  #test(): string {
     const dice = this.#dice;
-    const value = this.#value();
-    const branch = (): Block => [
-      this.#add({
-        key: this.#ownLedger(),
-        how: "once",
-        value: undefined,
-        holdMs: dice.between(1, 20),
-      }),
-      this.#add({ key: this.#ownLedger(), how: "once", value, holdMs: dice.between(50, 300) }),
-    ];
-    return { type: "parallel", blocks: dice.several(3, 4, branch) };
+    const options = dice.pick(["", "", ', { readFrom: "primary" }', ', { readFrom: "any" }']);
+    const query = `(await run.count("${dice.pick(busyLedgers)}"${options})) % 2 === 0`;
+    const tests = [query, query, "Math.random() < 0.5", "Math.floor(Date.now()) % 2 === 0"];
+    return dice.pick(this.#style === "wild" ? [...tests, "ctx.random() < 0.5"] : tests);
   }
 
-  /** Calls that fail only by contention or a fault. None of them goes on beside the `catch`. */
-  #risky(depth: number): Block {
-    if (this.#desks.length === 0 || this.#dice.chance(0.4)) return [this.#add({ how: "once" })];
-    return [this.#call(this.#dice.pick(this.#desks), depth)];
+  /** A call that is likely to fail after it has had effects. */
+  #risky(scope: Scope): Step {
+    const dice = this.#dice;
+    const ends = ["refusal", "refusal", "bug", "timeoutMs", "abortMs", "deadline"] as const;
+    const end = this.#isWrapped ? "refusal" : dice.pick(ends);
+    if (end === "deadline") return this.#call(scope, `errand/${this.#tag()}`, [this.#sleep()]);
+    if (end === "timeoutMs" || end === "abortMs") {
+      const call = dice.chance(0.3) ? this.#add() : this.#call(scope, undefined, [this.#sleep()]);
+      return { ...call, limit: { by: end, ms: dice.between(1, dice.pick([10, 150])) } };
+    }
+    return this.#call(scope, undefined, [
+      { type: "fail", how: end, clock: "Date.now()", blocks: [] },
+    ]);
   }
 
-  #add(fixed: Partial<Add> = {}): Step {
+  #add(): Step & { type: "add" } {
     const dice = this.#dice;
+    const tag = this.#tag();
+    const key = dice.chance(0.25) ? `ledger/${tag}` : dice.pick(busyLedgers);
+    const holdMs = dice.chance(0.3) ? dice.between(1, 60) : undefined;
+    return { type: "add", tag, key, value: this.#value(), holdMs, blocks: [] };
+  }
+
+  /** @param last the steps with which the called handler ends */
+  #call(scope: Scope, key = this.#callee(scope), last: Block = []): Step & { type: "call" } {
+    const block = this.#block(inside(scope, { keys: [key, ...scope.keys], isParallel: false }));
+    const blocks = [[...block, ...last]];
+    return { type: "call", tag: this.#tag(), key, value: this.#value(), blocks };
+  }
+
+  #callee({ keys }: Scope): string {
+    if (this.#dice.chance(0.15)) return `clerk/${this.#tag()}`;
+    return this.#dice.pick(this.#desks.filter((key) => !keys.includes(key)));
+  }
+
+  #book(): Step {
+    this.#hasBooked = true;
+    const tag = this.#tag();
+    const how = this.#dice.pick(["total", "find", "add, then total", "queryMany"]);
+    const key = how === "queryMany" ? `ledger/rota-${this.#dice.between(1, 2)}` : `seat/${tag}`;
+    return { type: "book", tag, key, how, blocks: [] };
+  }
+
+  #poll(): Step {
+    const dice = this.#dice;
+    // A few polls outlast the handler's deadline.
+    const opensAt = this.#soon() + (dice.chance(0.05) ? 9_000 : 0);
+    const by = dice.pick(["query", "handler"]);
+    return { type: "poll", key: `ledger/gate-${this.#tag()}`, by, opensAt, blocks: [] };
+  }
+
+  #closed({ keys }: Scope): Step {
+    const dice = this.#dice;
+    // Nothing is kept of a timer that calls `ctx.fail`, so nobody could retry it.
+    const isTimer = keys.length === 1 && ["timer", "onExpire"].includes(this.#head.caller);
     return {
-      type: "add",
-      tag: this.#tag(),
-      key: fixed.key ?? this.#ledger(),
-      how: this.#isStraight ? "once" : dice.pick(["once", "once", "retry", "retry", "optional"]),
-      value: this.#value(),
-      holdMs: dice.chance(0.3) ? dice.between(1, 60) : undefined,
+      type: "fail",
+      how: isTimer || dice.chance(0.4) ? "bug" : "refusal",
+      clock: this.#style === "plain" || dice.chance(0.5) ? "Date.now()" : "ctx.now()",
+      opensAt: this.#soon(),
       blocks: [],
-      ...fixed,
     };
   }
 
-  #refused(): Step {
-    return this.#add({ how: "once", opensAt: this.#soon() });
-  }
-
-  #call(key: string, depth: number): Step {
-    this.#desks = this.#desks.filter((other) => other !== key);
-    const block = depth < depthMax ? this.#block(key, depth + 1) : [];
-    return { type: "call", tag: this.#tag(), key, value: this.#value(), blocks: [block] };
-  }
-
-  #start(): Step {
+  #start({ keys, depth }: Scope): Step {
     const dice = this.#dice;
+    const own = keys[0]!;
+    // A function without state starts nothing.
+    if (own.startsWith("clerk/")) return this.#add();
     const tag = this.#tag().replace(".", "_");
-    const work: Step = {
-      type: "add",
-      tag: `${tag}.1`,
-      key: dice.pick(busyLedgers),
-      how: "once",
-      blocks: [],
-    };
-    const told = this.#sources.length > 0 && dice.chance(0.6) ? [this.#add({ value: "id" })] : [];
-    return { type: "start", tag, how: dice.pick(["timer", "task"]), blocks: [[work], told] };
+    const how = busyDesks.includes(own) ? dice.pick(["timer", "task", "send"]) : "send";
+    const key = how === "send" ? dice.pick([`clerk/${tag}`, dice.pick(busyDesks)]) : own;
+    const head = { name: tag, caller: how, key, startAt: this.#head.startAt };
+    const scope = { keys: [key], depth: depth + 1, isParallel: false };
+    const work = depth > depthMax ? [] : new JobWriter(dice, head, this.#desks).#block(scope, 1);
+    const isTold = how !== "send" && this.#style === "wild" && dice.chance(0.6);
+    const told: Block = isTold ? [{ ...this.#add(), value: "id" }] : [];
+    return { type: "start", tag, key, how, blocks: [work, told] };
   }
 
   #sleep(): Step {
-    return { type: "sleep", ms: this.#dice.between(5, 250), blocks: [] };
-  }
-
-  #ledger(): string {
-    const dice = this.#dice;
-    if (this.#ledgers.length === 0 || dice.chance(0.2)) return this.#ownLedger();
-    const key = dice.pick(this.#ledgers);
-    if (!this.#isStraight) this.#ledgers = this.#ledgers.filter((other) => other !== key);
-    return key;
-  }
-
-  #ownLedger(): string {
-    return `${this.#head.name}-${++this.#ownLedgerCount}`;
+    return { type: "sleep", ms: this.#dice.between(5, 200), blocks: [] };
   }
 
   #value(): Source | undefined {
-    return this.#sources.length > 0 && this.#dice.chance(0.4)
-      ? this.#dice.pick(this.#sources)
-      : undefined;
+    const sources: Source[] = ["ctx.callId"];
+    if (this.#style !== "plain") sources.push("ctx.now()", "ctx.random()");
+    if (this.#style === "wild") sources.push("Date.now()", "Math.random()");
+    return this.#dice.chance(0.1 * sources.length) ? this.#dice.pick(sources) : undefined;
   }
 
   #tag(): string {
@@ -292,6 +278,6 @@ class JobWriter {
   }
 
   #soon(): number {
-    return this.#head.startAt + this.#dice.between(100, this.#dice.pick([800, 4_000]));
+    return this.#head.startAt + this.#dice.between(100, this.#dice.pick([800, 800, 3_000]));
   }
 }

@@ -1,45 +1,63 @@
 /** A generated program as plain data: what users' handlers do, who calls them, and what goes wrong. */
 
 /** An expression whose value a handler passes on. `id` is that of the timer or task just started. */
-export type Source = "ctx.now()" | "ctx.random()" | "ctx.callId" | "id";
+export type Source =
+  "ctx.now()" | "ctx.random()" | "Date.now()" | "Math.random()" | "ctx.callId" | "id";
 
-/** A call that leaves one effect on a ledger. */
-export interface Add {
-  readonly type: "add";
+/** A call of a handler. Here and elsewhere, a `key` is written as `function/key`. */
+export interface Call {
   readonly tag: string;
   readonly key: string;
-  /** Whether the handler calls once, repeats retryable errors, polls, or goes on after any error. */
-  readonly how: "once" | "retry" | "poll" | "optional";
   readonly value?: Source | undefined;
-  /** The ledger takes this long to answer. */
-  readonly holdMs?: number | undefined;
-  /** Before this time the ledger refuses, or tells a poll no. */
-  readonly opensAt?: number | undefined;
+  /** The caller gives up after this time. */
+  readonly limit?: { readonly by: "timeoutMs" | "abortMs"; readonly ms: number } | undefined;
 }
 
 /** A statement of a handler. `blocks` are the lists of statements that it contains. */
 export type Step = { readonly blocks: readonly Block[] } & (
-  | Add
-  | { readonly type: "sleep"; readonly ms: number }
-  /** Runs its block in a handler of another desk. */
+  | /** Leaves one effect on a key, which takes `holdMs` to answer. */
+    (Call & { readonly type: "add"; readonly holdMs?: number | undefined })
+    /** Runs its block in a handler of another key. */
+  | (Call & { readonly type: "call" })
+  /** Counts the effects of some keys, and leaves one more on `key`, which is among them. */
   | {
-      readonly type: "call";
+      readonly type: "book";
       readonly tag: string;
       readonly key: string;
-      readonly value?: Source | undefined;
+      readonly how: "total" | "find" | "add, then total" | "queryMany";
     }
+  /** Asks a key again and again, until a client has changed it at `opensAt`. */
+  | {
+      readonly type: "poll";
+      readonly key: string;
+      readonly by: "query" | "handler";
+      readonly opensAt: number;
+    }
+  /** Refuses or throws: always, or until the clock shows `opensAt`. */
+  | {
+      readonly type: "fail";
+      readonly how: "refusal" | "bug";
+      readonly clock: "ctx.now()" | "Date.now()";
+      readonly opensAt?: number | undefined;
+    }
+  | { readonly type: "sleep"; readonly ms: number }
   | { readonly type: "parallel" }
   /** Runs one of its two blocks. */
   | { readonly type: "if"; readonly test: string }
-  /** Runs both blocks, and undoes the first after an error. If it `goesOn`, it swallows a refusal. */
-  | { readonly type: "try"; readonly goesOn: boolean }
+  /** Runs its first block, and after any error its second. */
+  | { readonly type: "try" }
   /** Starts its first block as new work called `tag`, and then runs the second, which knows the `id`. */
-  | { readonly type: "start"; readonly tag: string; readonly how: "timer" | "task" }
+  | {
+      readonly type: "start";
+      readonly tag: string;
+      readonly key: string;
+      readonly how: "timer" | "task" | "send";
+    }
 );
 export type Block = readonly Step[];
 
 export type Caller =
-  "client" | "idempotency key" | "send" | "event" | "timer" | "onExpire" | "task" | "transaction";
+  "client" | "idempotency key" | "send" | "event" | "timer" | "onExpire" | "task";
 
 /** A root call. Its name begins the tags of its effects. */
 export interface Job {
@@ -47,10 +65,6 @@ export interface Job {
   readonly caller: Caller;
   readonly key: string;
   readonly startAt: number;
-  /** Whether its handlers pass a refusal on with `ctx.fail`, and not by throwing. */
-  readonly refuses: boolean;
-  /** The handler reads the time first, and fails in the end if that was before this time. */
-  readonly opensAt?: number | undefined;
   readonly steps: Block;
 }
 
@@ -59,8 +73,8 @@ export interface Fault {
   /** It strikes `afterMs` after this job has begun a run, or without a name, any job. */
   readonly job: string | undefined;
   readonly afterMs: number;
-  /** It strikes the primary of this ledger, or without one, of that job's key. */
-  readonly ledger: string | undefined;
+  /** It strikes the primary of this key, or without one, of that job's key. */
+  readonly key: string | undefined;
   readonly forMs: number;
 }
 
@@ -77,7 +91,12 @@ export function stepsIn(block: Block): Step[] {
   return block.flatMap((step) => [step, ...step.blocks.flatMap(stepsIn)]);
 }
 
-/** Whether the key of a desk is one that expires. */
+/** The name of a key's function, and the key without it. */
+export function partsOf(key: string): [name: string, key: string] {
+  return key.split("/") as [string, string];
+}
+
+/** Whether a key is a desk that expires. */
 export function isLease(key: string): boolean {
-  return key.startsWith("lease-");
+  return key.startsWith("desk/lease-");
 }

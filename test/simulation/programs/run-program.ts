@@ -4,7 +4,7 @@ import type { LatticeError } from "latticework";
 import type * as testing from "latticework/testing";
 import { archive, deadlineMs, functionsOf, textOf, type World } from "./functions.ts";
 import { unfinished, type Claim, type Effect, type History } from "./judge.ts";
-import { isLease, stepsIn, type Fault, type Job, type Program } from "./program.ts";
+import { isLease, partsOf, stepsIn, type Fault, type Job, type Program } from "./program.ts";
 
 /** The package under test. */
 export type Product = typeof main & typeof testing;
@@ -16,6 +16,9 @@ const patienceMs = 180_000;
 const retryMs = 1_500;
 /** A fault strikes after this time even if no handler begins. */
 const aimMs = 3_000;
+/** Without faults, a key that a handler polls must take a client's change within this time. */
+const gateMs = 1_000;
+const partitions = 8;
 
 export async function runProgram(
   product: Product,
@@ -23,7 +26,7 @@ export async function runProgram(
 ): Promise<{ history: History; trace: string[] }> {
   const stage = new Stage(program);
   const functions = functionsOf(product, program, stage);
-  const cluster = await product.createTestCluster({ functions, seed: program.seed, partitions: 8 });
+  const cluster = await product.createTestCluster({ functions, seed: program.seed, partitions });
   try {
     return { history: await stage.play(cluster), trace: stage.lines };
   } finally {
@@ -35,14 +38,17 @@ export async function runProgram(
 class Stage implements World {
   startAt = 0;
   readonly lines: string[] = [];
-  readonly retried = new Set<string>();
+  readonly tallied: Claim[] = [];
   readonly callIds: World["callIds"] = [];
-  readonly #redelivered = new Set<string>();
-  readonly #replies = new Map<string, readonly Claim[] | "failed" | "unknown">();
+  readonly refused = new Set<string>();
+  readonly #silent = new Set<string>();
+  readonly #replies = new Map<string, readonly Claim[] | "failed">();
   /** The jobs in the order in which their runs began. */
   readonly #begun: Job[] = [];
   readonly #program: Program;
   #cluster!: Cluster;
+  /** The node that a split has cut off. */
+  #cutOff: string | undefined;
   #isOver = false;
 
   constructor(program: Program) {
@@ -51,6 +57,10 @@ class Stage implements World {
 
   now(): number {
     return this.#cluster.time.wallNow - this.startAt;
+  }
+
+  sleep(ms: number): Promise<void> {
+    return this.#cluster.advance(ms);
   }
 
   trace(line: string): void {
@@ -65,27 +75,35 @@ class Stage implements World {
     this.#cluster = cluster;
     this.startAt = Math.ceil(cluster.time.wallNow);
     const { jobs, faults } = this.#program;
-    let callerCount = jobs.length;
-    const callers = jobs.map((job) => this.#begin(job).then(() => (callerCount -= 1)));
+    const gates = jobs
+      .flatMap(({ steps }) => stepsIn(steps))
+      .filter((step) => step.type === "poll");
+    const callers = [
+      ...jobs.map((job) => this.#begin(job)),
+      ...gates.map(({ key, opensAt }) => this.#open(key, opensAt)),
+    ];
+    let callerCount = callers.length;
+    for (const caller of callers) void caller.then(() => (callerCount -= 1));
     const operator = this.#operate();
     for (const fault of faults) await this.#strike(fault);
     const untilAt = this.now() + patienceMs;
     for (let waitMs = 500; this.now() < untilAt; waitMs *= 1.3) {
       await cluster.advance(waitMs);
-      if (callerCount === 0 && unfinished(this.#program, (await this.#read()).effects).length === 0)
-        break;
+      if (callerCount === 0 && unfinished(this.#program, await this.#read()).length === 0) break;
     }
     // What is still under way gets the time to have an effect too many.
-    await cluster.advance(2 * retryMs);
+    await cluster.settled().catch((error: unknown) => this.trace(textOf(error)));
     this.end();
     await Promise.all([...callers, operator]);
-    const { retried, callIds } = this;
+    const effects = await this.#read({ isLast: true });
+    const { tallied, callIds, refused } = this;
     return {
-      ...(await this.#read({ pings: true })),
-      replies: this.#replies,
-      redelivered: this.#redelivered,
-      retried,
+      effects,
+      tallied,
       callIds,
+      refused,
+      replies: this.#replies,
+      silent: [...this.#silent],
     };
   }
 
@@ -94,34 +112,62 @@ class Stage implements World {
     this.#isOver = true;
   }
 
-  async #begin(job: Job): Promise<void> {
-    const { name, caller, key, startAt } = job;
-    const { client } = this.#cluster;
+  async #begin({ name, caller, key: target, startAt }: Job): Promise<void> {
+    const cluster = this.#cluster;
+    const [functionName, key] = partsOf(target) as ["desk", string];
     // Timers and expiry are set ahead, so that they are due on time.
-    if (caller !== "timer" && caller !== "onExpire") await this.#cluster.advance(startAt);
-    const isRepeated = caller !== "client" && caller !== "transaction";
-    const options = { timeoutMs: 2 * deadlineMs, ...(isRepeated && { idempotencyKey: name }) };
+    if (caller !== "timer" && caller !== "onExpire") await cluster.advance(startAt);
+    const options = {
+      timeoutMs: 2 * deadlineMs,
+      ...(caller !== "client" && { idempotencyKey: name }),
+    };
+    const job = { name, caller, key: target, startAt };
     const call = async (): Promise<void> => {
       if (caller === "send" || caller === "event")
-        await client.get("origin", name).with(options).begin({ name, caller, key, startAt });
+        await cluster.client.get("origin", name).with(options).begin(job);
       else if (caller === "timer" || caller === "onExpire" || caller === "task")
-        await client.get("desk", key).with(options).begin({ name, caller, key, startAt });
+        await cluster.client.get("desk", key).with(options).begin(job);
       else {
-        const handle = client.get((caller === "transaction" ? "till" : "desk") as "desk", key);
-        this.#replies.set(name, await handle.with(options).run({ tag: name }));
+        // A kiosk is called where it has no majority, if there is such a place.
+        const cutOff = target.startsWith("kiosk/") ? this.#cutOff : undefined;
+        const handle =
+          cutOff === undefined
+            ? cluster.client.get(functionName, key)
+            : cluster.node(cutOff).get(functionName, key);
+        this.#replies.set(name, (await handle.with(options).run({ tag: name })).report);
       }
     };
+    await this.#insist(name, call, (error) => {
+      if (caller === "client" && !error.indeterminate) this.#replies.set(name, "failed");
+      return caller !== "client";
+    });
+  }
+
+  /** Changes a key that a handler polls. */
+  async #open(gate: string, opensAt: number): Promise<void> {
+    await this.sleep(opensAt);
+    const handle = this.#cluster.client.get("ledger", partsOf(gate)[1]).with({ timeoutMs: gateMs });
+    const open = () => handle.keep({ tag: gate, stamp: 0, value: null, callId: null });
+    await this.#insist(gate, open, () => {
+      if (this.#program.faults.length === 0) this.#silent.add(gate);
+      return true;
+    });
+  }
+
+  /** Repeats a client's call until it succeeds, for as long as it `goesOn` after each error. */
+  async #insist(
+    name: string,
+    call: () => Promise<unknown>,
+    goesOn: (error: LatticeError) => boolean,
+  ): Promise<void> {
     while (!this.#isOver) {
       try {
         await call();
         return;
       } catch (error) {
         this.trace(`the client of ${name} gets ${textOf(error)}`);
-        if (!isRepeated) {
-          this.#replies.set(name, (error as LatticeError).indeterminate ? "unknown" : "failed");
-          return;
-        }
-        await this.#cluster.advance(retryMs);
+        if (!goesOn(error as LatticeError)) return;
+        await this.sleep(retryMs);
       }
     }
   }
@@ -133,9 +179,7 @@ class Stage implements World {
       const nodes = this.#cluster.nodes.filter(({ isRunning }) => isRunning);
       const retries = nodes.flatMap((node) =>
         node.failedSends().map(({ sender, id, input, code }) => {
-          // `onExpire` has no input, but its key is named after its job.
-          const name = (input as { tag?: string } | undefined)?.tag ?? sender.split("-").at(-1)!;
-          this.#redelivered.add(name);
+          const name = (input as { tag?: string } | undefined)?.tag ?? "onExpire";
           this.trace(`the operator retries ${name} of ${sender}, after ${code}`);
           const retry = node.redeliver(sender, id);
           // The node may crash before it answers.
@@ -146,8 +190,11 @@ class Stage implements World {
     }
   }
 
-  async #strike({ type, job, afterMs, ledger, forMs }: Fault): Promise<void> {
+  async #strike({ type, job, afterMs, key, forMs }: Fault): Promise<void> {
     const cluster = this.#cluster;
+    // The nodes have no disks, so a crash could lose data until every key has all its copies again.
+    const untilAt = this.now() + patienceMs;
+    while (!this.#hasAllCopies() && this.now() < untilAt) await cluster.advance(50);
     const from = this.#begun.length;
     const aim = (): Job | undefined =>
       this.#begun.slice(from).find(({ name }) => name === (job ?? name));
@@ -156,55 +203,63 @@ class Stage implements World {
       untilAt: cluster.time.now + aimMs,
     });
     await cluster.advance(afterMs);
-    const [name, key] =
-      ledger === undefined ? (["desk", aim()?.key ?? "w"] as const) : (["ledger", ledger] as const);
-    const node = this.#primaryOf(name, key);
-    this.trace(`FAULT: ${type} of ${node}, the primary of ${name}/${key}`);
-    if (type === "split")
+    const target = key ?? aim()?.key ?? "desk/w";
+    const node = this.#primaryOf(target);
+    this.trace(`FAULT: ${type} of ${node}, the primary of ${target}`);
+    if (type === "split") {
+      this.#cutOff = node;
       cluster.split(
         [node],
         cluster.nodes.map(({ id }) => id).filter((id) => id !== node),
       );
-    else cluster[type](node);
+    } else cluster[type](node);
     await cluster.advance(forMs);
     this.trace(`FAULT ends: ${node} is back`);
+    this.#cutOff = undefined;
     if (type === "split") cluster.heal();
     else if (type === "pause") cluster.resume(node);
     else await cluster.restart(node);
   }
 
-  #primaryOf(name: "desk" | "ledger", key: string): string {
+  #hasAllCopies(): boolean {
+    const statuses = this.#cluster.nodes.map((node) => node.status());
+    return (
+      statuses.flatMap(({ primaries }) => primaries).length === partitions &&
+      statuses.every(
+        ({ copies, underReplicated, forkedCommits }) =>
+          copies === partitions && underReplicated.length === 0 && forkedCommits === 0,
+      )
+    );
+  }
+
+  #primaryOf(target: string): string {
     try {
-      return this.#cluster.primaryOf(name, key);
+      return this.#cluster.primaryOf(...(partsOf(target) as ["desk", string]));
     } catch {
       // The key has no primary since the last fault.
       return "node-1";
     }
   }
 
-  /** Reads the effects of all keys. With `pings`, each key must first run a handler. */
-  async #read({ pings = false } = {}): Promise<Pick<History, "effects" | "silent">> {
+  /** Reads the effects of all keys. The last time, each key must first run a handler. */
+  async #read({ isLast = false } = {}): Promise<Effect[]> {
     const { jobs } = this.#program;
-    const names = new Set([
-      `ledger/${archive}`,
-      ...jobs.map(({ caller, key }) => `${caller === "transaction" ? "till" : "desk"}/${key}`),
-      ...jobs
-        .flatMap(({ steps }) => stepsIn(steps))
-        .flatMap((step) =>
-          "key" in step ? [`${step.type === "add" ? "ledger" : "desk"}/${step.key}`] : [],
-        ),
-    ]);
-    const silent: string[] = [];
-    const read = async (name: string): Promise<Effect[]> => {
-      const [functionName, key] = name.split("/") as ["desk", string];
-      const handle = this.#cluster.client.get(functionName, key);
-      if (pings) await handle.ping().catch(() => silent.push(name));
-      const entries = isLease(key)
-        ? []
-        : await handle.effects().catch(() => (silent.push(name), []));
-      return entries.map((entry, index) => ({ ...entry, key: name, place: index + 1 }));
+    const steps = jobs.flatMap((job) => stepsIn(job.steps)).filter(({ type }) => type !== "poll");
+    // A clerk keeps its effect on the ledger of its own name.
+    const targets = [...jobs, ...steps].flatMap((one) =>
+      "key" in one ? [one.key.replace("clerk/", "ledger/")] : [],
+    );
+    const read = async (target: string): Promise<Effect[]> => {
+      const handle = this.#cluster.client.get(...(partsOf(target) as ["desk", string]));
+      try {
+        if (isLast) await handle.peek();
+        const entries = isLease(target) ? [] : await handle.effects();
+        return entries.map((entry, index) => ({ ...entry, key: target, place: index + 1 }));
+      } catch {
+        if (isLast) this.#silent.add(target);
+        return [];
+      }
     };
-    const effects = (await Promise.all([...names].map(read))).flat();
-    return { effects, silent: [...new Set(silent)] };
+    return (await Promise.all([...new Set([archive, ...targets])].map(read))).flat();
   }
 }

@@ -1,132 +1,75 @@
 /** Writes the handlers of a program as JavaScript. The text that is printed is also the text that runs. */
-import { stepsIn, type Add, type Block, type Job, type Program, type Step } from "./program.ts";
+import { stepsIn, type Block, type Call, type Job, type Program, type Step } from "./program.ts";
 
-/** An expression: an object that has the body of each handler under its tag. `run` is a `Run`. */
+/**
+ * A function that takes stand-ins for `Date` and `Math`, and returns the body of each handler under
+ * its tag. `run` is a `Run`.
+ */
 export function sourceOf({ jobs }: Program): string {
-  return ["({", ...indented(jobs.flatMap(handlersOf)), "})"].join("\n");
+  return ["(Date, Math) => ({", ...indented(jobs.flatMap(handlersOf)), "})"].join("\n");
 }
 
-function handlersOf({ name, caller, key, startAt, refuses, opensAt, steps }: Job): string[] {
-  const handler = (tag: string, block: Block, isRoot: boolean): string[] => {
-    let lines = linesOf(block);
-    if (stepsIn(block).some((step) => step.type === "if")) lines.unshift("let last = 0;");
-    else
-      lines = lines
-        .map((line) => line.replace("last = ", ""))
-        .filter((line) => !/^ *\d;$/.test(line));
-    if (isRoot && opensAt !== undefined) {
-      const early = refuses
-        ? 'ctx.fail("failed_precondition", "early")'
-        : 'throw new Error("early")';
-      lines = [
-        `const isOpen = ctx.now() >= run.startAt + ${opensAt};`,
-        ...lines,
-        `if (!isOpen) ${early};`,
-      ];
-    }
-    if (
-      refuses &&
-      stepsIn(block).some(
-        (step) => step.type === "add" && step.opensAt !== undefined && step.how !== "poll",
-      )
-    ) {
-      const refusal = 'if (error.code === "failed_precondition") ctx.fail(error.code, "refused");';
-      lines = tryCatch(lines, [refusal, "throw error;"]);
-    }
-    return [`async "${tag}"(ctx, run) {`, ...indented(lines), "},"];
-  };
+function handlersOf({ name, caller, key, startAt, steps }: Job): string[] {
+  const handler = (tag: string, block: Block): string[] => [
+    `async "${tag}"(ctx, run) {`,
+    ...linesOf(block),
+    "},",
+  ];
   return [
     `// ${name}: ${caller} on ${key} at ${startAt} ms`,
-    ...handler(name, steps, true),
+    ...handler(name, steps),
     ...stepsIn(steps).flatMap((step) =>
-      step.type === "call" || step.type === "start"
-        ? handler(step.tag, step.blocks[0]!, false)
-        : [],
+      step.type === "call" || step.type === "start" ? handler(step.tag, step.blocks[0]!) : [],
     ),
   ];
 }
 
+/** The lines of a block, indented. */
 function linesOf(block: Block): string[] {
-  return block.flatMap(linesOfStep);
+  return indented(block.flatMap(linesOfStep));
 }
 
 function linesOfStep(step: Step): string[] {
   const [first = [], second = []] = step.blocks;
   switch (step.type) {
     case "add":
-      return linesOfAdd(step);
+    case "call":
+      return [`await run.${step.type}(${argumentsOf(step)});`];
+    case "book":
+      return [`await run.book("${step.key}", "${step.tag}", "${step.how}");`];
+    case "poll": {
+      const ask = `run.${step.by === "query" ? "count" : "peek"}("${step.key}")`;
+      return [`while ((await ${ask}) === 0) await ctx.sleep(200); // until ${step.opensAt} ms`];
+    }
+    case "fail": {
+      const fail = step.how === "bug" ? 'throw new Error("a bug");' : "run.refuse();";
+      if (step.opensAt === undefined) return [fail];
+      return [`if (${step.clock} < run.startAt + ${step.opensAt}) ${fail}`];
+    }
     case "sleep":
       return [`await ctx.sleep(${step.ms});`];
-    case "call":
-      return [
-        `await run.call("${step.key}", ${objectOf({ tag: `"${step.tag}"`, value: step.value })});`,
-      ];
     case "parallel": {
-      // Afterwards, `last` says which branch has ended last.
-      const branches = step.blocks.flatMap((block, index) => [
-        "(async () => {",
-        ...indented([...linesOf(block), `last = ${index};`]),
-        "})(),",
-      ]);
-      return ["await Promise.all([", ...indented(branches), "]);"];
+      const branches = step.blocks.flatMap((block) => ["async () => {", ...linesOf(block), "},"]);
+      return ["await run.all([", ...indented(branches), "]);"];
     }
     case "if":
-      return [
-        `if (${step.test}) {`,
-        ...indented(linesOf(first)),
-        "} else {",
-        ...indented(linesOf(second)),
-        "}",
-      ];
-    case "try": {
-      const undos = first
-        .toReversed()
-        .flatMap((one) =>
-          one.type === "add"
-            ? [`if (run.has("${one.tag}")) await run.undo("${one.key}", "${one.tag}");`]
-            : [],
-        );
-      const rethrow = step.goesOn
-        ? 'if (error.code !== "failed_precondition") throw error;'
-        : "throw error;";
-      return tryCatch(linesOf([...first, ...second]), [...undos, rethrow]);
-    }
+      return [`if (${step.test}) {`, ...linesOf(first), "} else {", ...linesOf(second), "}"];
+    case "try":
+      return ["try {", ...linesOf(first), "} catch {", ...linesOf(second), "}"];
     case "start": {
+      if (step.how === "send") return [`run.send("${step.key}", "${step.tag}");`];
       const start = `const id = run.${step.how === "task" ? "start" : "schedule"}("${step.tag}");`;
-      return ["{", ...indented([start, ...linesOf(second)]), "}"];
+      return ["{", ...indented([start]), ...linesOf(second), "}"];
     }
   }
 }
 
-function linesOfAdd({ tag, key, how, value, holdMs, opensAt }: Add): string[] {
-  const input = `"${key}", ${objectOf({ tag: `"${tag}"`, value, holdMs, opensAt })}`;
-  switch (how) {
-    case "once":
-      return [`last = await run.add(${input});`];
-    case "poll":
-      return [
-        `while (!(await run.take(${input}))) await ctx.sleep(${opensAt! > 6_000 ? 1_000 : 200});`,
-      ];
-    case "optional":
-      return tryCatch([`await run.add(${input}, { timeoutMs: 40 });`], [`run.mayHave("${tag}");`]);
-    case "retry": {
-      const giveUp = "if (!error.retryable || error.indeterminate || attempt === 5) throw error;";
-      const attempt = tryCatch(
-        [`last = await run.add(${input});`, "break;"],
-        [giveUp, "await ctx.sleep(50);"],
-      );
-      return ["for (let attempt = 1; ; attempt++) {", ...indented(attempt), "}"];
-    }
-  }
-}
-
-function objectOf(fields: Record<string, string | number | undefined>): string {
-  const given = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return `{ ${given.map(([name, value]) => `${name}: ${String(value)}`).join(", ")} }`;
-}
-
-function tryCatch(body: readonly string[], handler: readonly string[]): string[] {
-  return ["try {", ...indented(body), "} catch (error) {", ...indented(handler), "}"];
+function argumentsOf(call: Call & { readonly holdMs?: number | undefined }): string {
+  const { key, tag, value, holdMs, limit } = call;
+  const input = Object.entries({ tag: `"${tag}"`, value, holdMs }).flatMap(([name, given]) =>
+    given === undefined ? [] : [`${name}: ${given}`],
+  );
+  return `"${key}", { ${input.join(", ")} }${limit ? `, { ${limit.by}: ${limit.ms} }` : ""}`;
 }
 
 function indented(lines: readonly string[]): string[] {

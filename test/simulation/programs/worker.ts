@@ -63,13 +63,13 @@ async function attempt(program: Program): Promise<{ violations: Violation[]; tel
   const tell = (): string =>
     [
       sourceOf(program),
-      "\nWhat happened, in virtual milliseconds (#n numbers the runs of handlers):",
+      "\nWhat happened, in virtual milliseconds (#n is the stamp of a run):",
       ...shortened(run?.trace ?? []),
       "\nEffects:",
-      ...(run?.history.effects ?? []).map(({ key, place, amount, tag, value, report }) => {
-        const claims = report?.map((claim) => claim.tag + (claim.isUnknown ? "?" : "")).join(" ");
+      ...(run?.history.effects ?? []).map(({ key, place, tag, stamp, value, report }) => {
+        const claims = report?.map((claim) => `${claim.tag}#${claim.stamp}`).join(" ");
         const rest = `${value === null ? "" : ` with ${value}`}${claims === undefined ? "" : `, reports [${claims}]`}`;
-        return `  ${key} ${place}: ${amount > 0 ? "+" : "-"}${tag}${rest}`;
+        return `  ${key} ${place}: ${tag}#${stamp}${rest}`;
       }),
       ...violations.map(({ promise, detail }) => `✖ ${promise}: ${detail}`),
     ].join("\n");
