@@ -76,9 +76,11 @@ function headOf(dice: Dice, name: string, spanMs: number): Head {
 }
 
 function faultsOf(dice: Dice, jobs: readonly Job[]): Fault[] {
+  // The first fault strikes early, so that there is work left for the others.
+  const earlyAt = Math.min(...jobs.map(({ startAt }) => startAt)) + 500;
   return dice.several(1, 4, (index) => ({
     type: dice.pick(["crash", "crash", "crash", "pause", "split"]),
-    job: index === 0 ? dice.pick(jobs).name : undefined,
+    job: index === 0 ? dice.pick(jobs.filter(({ startAt }) => startAt <= earlyAt)).name : undefined,
     afterMs: dice.between(0, dice.pick([15, 80, 300])),
     key: dice.chance(0.25) ? dice.pick(busyLedgers) : undefined,
     forMs: dice.between(100, dice.pick([500, 500, 3_000, 3_000, 12_000])),

@@ -14,8 +14,8 @@ type Cluster = testing.TestCluster<ReturnType<typeof functionsOf>>;
 const patienceMs = 180_000;
 /** How long clients and the operator wait before they retry. */
 const retryMs = 1_500;
-/** A fault strikes after this time even if no handler begins. */
-const aimMs = 3_000;
+/** A fault is left out if its job begins no run within this time. */
+const aimMs = 4_500;
 /** Without faults, a key that a handler polls must take a client's change within this time. */
 const gateMs = 1_000;
 const partitions = 8;
@@ -202,8 +202,10 @@ class Stage implements World {
       condition: () => aim() !== undefined,
       untilAt: cluster.time.now + aimMs,
     });
+    const aimed = aim();
+    if (aimed === undefined) return;
     await cluster.advance(afterMs);
-    const target = key ?? aim()?.key ?? "desk/w";
+    const target = key ?? aimed.key;
     const node = this.#primaryOf(target);
     this.trace(`FAULT: ${type} of ${node}, the primary of ${target}`);
     if (type === "split") {
