@@ -65,10 +65,13 @@ export class FailureTrace {
     this.#lastWork = name;
   }
 
-  /** Notes what an attempt of a step has thrown. */
-  noteThrown(name: string, thrown: unknown): void {
+  /** Notes what an attempt of a step has thrown, and names the steps inside it whose error that is. */
+  noteThrown(name: string, thrown: unknown): string[] {
     const inner = this.#indexOfPassedOn(thrown);
-    if (inner !== undefined) this.#innerFailures.set(name, inner);
+    if (inner === undefined) return [];
+    this.#innerFailures.set(name, inner);
+    const failed = this.#failed.filter(({ error }) => this.#sources.get(error) === inner);
+    return [...new Set(failed.map((step) => step.name))];
   }
 
   noteFailed(name: string, error: Error): void {
@@ -103,6 +106,14 @@ export class FailureTrace {
     return () => ({ ...this.#failureFrom(source), ...(caught.length > 0 && { caught }) });
   }
 
+  /**
+   * Says where a task has failed whose code has returned. The code has not seen the failures, so
+   * what it began after them is no undo.
+   */
+  concludeUnhandled(steps: readonly string[]): Failure {
+    return { steps, mustReach: this.#mustReach() };
+  }
+
   /** Names the last steps that failed together before the task began another, with those inside. */
   #lastCaught(): string[] {
     const caught = this.#failed.filter(({ askedCount }) => askedCount < this.#asked.length);
@@ -118,13 +129,16 @@ export class FailureTrace {
         ? this.#failed.slice(blamed)
         : this.#failed.filter(({ askedCount }) => askedCount === this.#asked.length);
     const undo = failed[0] && this.#asked[failed[0].askedCount];
-    const last = this.#lastWork === undefined ? [] : [this.#lastWork];
-    const mustReach = [...new Set([...this.#outerWork, ...last, ...this.#unreached])];
     return {
       steps: [...new Set(failed.map(({ name }) => name))],
       ...(undo !== undefined && { undo }),
-      mustReach: mustReach.slice(-mustReachMax),
+      mustReach: this.#mustReach(),
     };
+  }
+
+  #mustReach(): string[] {
+    const last = this.#lastWork === undefined ? [] : [this.#lastWork];
+    return [...new Set([...this.#outerWork, ...last, ...this.#unreached])].slice(-mustReachMax);
   }
 
   /** Finds the failed step whose error the task has passed on, wrapped or quoted; -1 for none. */

@@ -30,12 +30,20 @@ export class OpenSteps {
   readonly #byCallback = new WeakMap<object, Entry>();
   /** The callbacks of the races that a sleep or wait has ended. */
   readonly #timedOut = new WeakSet<object>();
+  /** The callbacks of the races that have ended. */
+  readonly #endedRaces = new WeakSet<object>();
+  readonly #forgotten: ReadonlySet<string>;
   /** Counts the entries, to tell which were opened before an event. */
   #clock = 0;
   #lastOutcomeAt = 0;
   #lastRaceEndAt = 0;
   #hasReturned = false;
   #onClosed: (() => void) | undefined;
+
+  /** @param forgotten the steps that are known to have lost no race */
+  constructor(forgotten: readonly string[] = []) {
+    this.#forgotten = new Set(forgotten);
+  }
 
   get count(): number {
     return this.#open.size;
@@ -80,10 +88,18 @@ export class OpenSteps {
     this.#open.get(name)!.begunAt = this.#clock;
   }
 
+  /** Whether a step or wait is known to be the loser of a race, which handles its error. */
+  hasLostRace(name: string): boolean {
+    const race = this.#open.get(name)?.race;
+    return race !== undefined && this.#endedRaces.has(race);
+  }
+
   /** Notes an outcome, and returns whether the code should get it. */
   close(name: string): boolean {
     const entry = this.#open.get(name);
     if (entry === undefined) return true;
+    if (entry.leftover === "lost" && !this.hasLostRace(name)) this.#doubtStepsAround(entry);
+    if (entry.race && entry.leftover !== "lost") this.#endedRaces.add(entry.race);
     this.#open.delete(name);
     entry.hasEnded = true;
     if (entry.kind === "wait" && entry.race) this.#timedOut.add(entry.race);
@@ -93,18 +109,10 @@ export class OpenSteps {
     return entry.leftover !== "lost";
   }
 
-  /** Notes an outcome that the code will not get, so that a step around it may never end. */
-  withhold(name: string): Leftover | undefined {
-    const { leftover, askedAt = Infinity } = this.#open.get(name) ?? {};
-    for (const other of this.#open.values())
-      if (other.leftover === "forgotten" && other.begunAt <= askedAt) other.leftover = "unclear";
-    this.close(name);
-    return leftover;
-  }
-
   noteReturn(): void {
     this.#hasReturned = true;
-    for (const entry of this.#open.values()) entry.leftover = this.#classify(entry);
+    for (const [name, entry] of this.#open)
+      entry.leftover = this.#forgotten.has(name) ? "forgotten" : this.#classify(entry);
   }
 
   /** Whether a step or call is open for this reason. */
@@ -118,6 +126,13 @@ export class OpenSteps {
     return new Promise((resolve) => (this.#onClosed = resolve));
   }
 
+  /** The code will not get the outcome of `withheld`, so a step around it may never end. */
+  #doubtStepsAround(withheld: Entry): void {
+    for (const other of this.#open.values())
+      if (other.leftover === "forgotten" && other.begunAt <= withheld.askedAt)
+        other.leftover = "unclear";
+  }
+
   #combine(entry: Entry, callback: object): void {
     entry.race = callback;
     const first = this.#byCallback.get(callback) ?? entry;
@@ -129,6 +144,7 @@ export class OpenSteps {
   }
 
   #classify({ promise, askedAt, begunAt, kind, isRaced }: Entry): Leftover {
+    if (!promise.isUsed && kind === "work") return "forgotten";
     if (promise.isUsed && askedAt < this.#lastRaceEndAt) return "lost";
     const isNew = askedAt >= this.#lastOutcomeAt;
     if (kind === "wait") return isNew && promise.isUsed && !isRaced ? "forgotten" : "lost";

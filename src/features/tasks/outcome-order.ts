@@ -26,17 +26,27 @@ interface EndedWait {
   readonly resume: () => void;
 }
 
+/** Runs `deliver` in a later callback of the event loop, because `outcome` has joined the queue. */
+type Schedule = (deliver: () => void, outcome: Outcome) => void;
+
 export class OutcomeOrder {
   readonly #runtime: Runtime;
   readonly #run: Run;
   readonly #records: ReadonlyMap<string, StepRecord>;
+  readonly #schedule: Schedule;
   readonly #queue = new DueQueue<Delivery>();
   readonly #endedWaits: EndedWait[] = [];
   readonly #lastReplayedOrder: number;
   #areWaitsSorted = true;
   #lastOrder = -1;
 
-  constructor(runtime: Runtime, run: Run, records: ReadonlyMap<string, StepRecord>) {
+  constructor(
+    runtime: Runtime,
+    run: Run,
+    records: ReadonlyMap<string, StepRecord>,
+    schedule: Schedule,
+  ) {
+    this.#schedule = schedule;
     this.#runtime = runtime;
     this.#run = run;
     this.#records = records;
@@ -52,12 +62,12 @@ export class OutcomeOrder {
   admit(name: string, outcome: Outcome): Promise<void> {
     const isReplayed = outcome === this.#records.get(name);
     if (typeof outcome.order === "number" && (isReplayed || outcome.order === this.#lastOrder))
-      return this.#waitInLine(outcome.order);
+      return this.#waitInLine(outcome, outcome.order);
     // Clusters before format 10 did not number outcomes.
     if (outcome.order === undefined && isReplayed) return Promise.resolve();
     const order = ++this.#lastOrder;
     const record = Object.assign({}, outcome, { order });
-    return this.#waitInLine(order, { type: "step", name, record });
+    return this.#waitInLine(outcome, order, { type: "step", name, record });
   }
 
   /**
@@ -95,9 +105,9 @@ export class OutcomeOrder {
     }
   }
 
-  #waitInLine(order: number, change?: Change): Promise<void> {
+  #waitInLine(outcome: Outcome, order: number, change?: Change): Promise<void> {
     this.#run.beginWork();
-    this.#runtime.scheduler.afterPoll(this.#deliverFirst);
+    this.#schedule(this.#deliverFirst, outcome);
     return new Promise((resume) => {
       this.#queue.add({ wakeAt: order, queueIndex: notQueued, change, resume });
     });

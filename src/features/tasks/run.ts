@@ -56,6 +56,8 @@ export class Run {
   readonly attempts = new Set<AbortController>();
   /** Called when the task has nothing left to do but wait. */
   onIdle: (() => void) | undefined;
+  /** Called when the run is over, so that the task's code gets no further outcome. */
+  onOver: (() => void) | undefined;
   readonly #runtime: Runtime;
   readonly #listener: RunListener;
   /** Ends the run's time in memory. This job is scheduled only while the run is idle. */
@@ -282,6 +284,7 @@ export class Run {
   }
 
   #abandon(): void {
+    this.onOver?.();
     if (this.#ending) this.#runtime.scheduler.cancel(this.#ending);
     this.#endIdling();
     this.#eventTimer?.cancel();

@@ -30,6 +30,10 @@ export class StepNames {
     return [...this.#uses.keys()];
   }
 
+  has(name: string): boolean {
+    return this.#uses.has(name);
+  }
+
   /** Returns the outcome that `begin` gave at the name's first use, unless this use is a mistake. */
   use(name: string, begin: () => Promise<Outcome>): Promise<Outcome> | undefined {
     const earlier = this.#uses.get(name);

@@ -9,6 +9,7 @@ import { portMember } from "../../definition/connector.ts";
 import type { TaskPort } from "../../definition/task-port.ts";
 import type { Step, TaskContext, Tasks } from "../../definition/tasks.ts";
 import { isPlainObject } from "../../model/any-realm.ts";
+import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -38,12 +39,14 @@ import {
   decoded,
   encoded,
   isOutcome,
+  type Failure,
   type OpenStep,
   type Outcome,
   type Start,
   type StepRecord,
 } from "./stored-task.ts";
 import { TaskMeter } from "./task-meter.ts";
+import { UnhandledErrors, type Asked, type Delivery } from "./unhandled-errors.ts";
 import { endOfSleep, endOfSleepUntil, endOfWait } from "./wait-times.ts";
 
 /**
@@ -61,6 +64,8 @@ const awaitCure = "await every step, and use Promise.all(list.map(...)) instead 
 /** How long the end of a task waits for steps that run beside a failure, or may have lost a race. */
 const graceMs = 5_000;
 const loggedStepsMax = 20;
+/** How many forgotten steps a failure lists for the retry to wait for. */
+const forgottenMax = 256;
 const callForms = "write task.call(handler, { input }) or task.call(name, handler, input)";
 
 type Body = (step: Step) => unknown;
@@ -82,11 +87,14 @@ class Execution {
   readonly #refusals = new WeakSet<object>();
   /** The errors from a wrong use of `task.fail` or `step.emit`, which no retry would fix. */
   readonly #mistakes = new WeakSet<object>();
-  readonly #steps = new OpenSteps();
-  /** The steps that failed before the code had awaited them, which it may still do. */
-  readonly #unusedFailures: { name: string; error: TaskError; promise: StepPromise }[] = [];
+  readonly #steps: OpenSteps;
+  readonly #unhandled: UnhandledErrors;
+  /** The steps and calls whose outcomes the code has not got, with the error of one that has failed. */
+  readonly #owed = new Map<string, { readonly step: Asked; error?: LatticeError }>();
   /** Whether the task is about to end, so that no further step may begin. */
   #isEnding = false;
+  /** Whether the steps that were still open have been given up, so that their outcomes no longer count. */
+  #isCut = false;
   #hasFailed = false;
   readonly #trace: FailureTrace;
   /** Resolves when the code has reacted to the last failed step. It is unset from then on. */
@@ -100,9 +108,18 @@ class Execution {
     this.#run = run;
     this.#replay = replay;
     this.#port = port;
+    const isReplay = replay.records.size > 0;
     this.#trace = new FailureTrace(replay.start, replay.records);
     this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
-    this.#order = new OutcomeOrder(runtime, run, replay.records);
+    this.#steps = new OpenSteps(replay.start.forgotten);
+    this.#unhandled = new UnhandledErrors(runtime);
+    this.#order = new OutcomeOrder(runtime, run, replay.records, (deliver, outcome) => {
+      // Code that awaits one step after another can leave nothing behind, and is spared the cost.
+      const isPlain = this.#steps.count <= 1 && !this.#steps.hasReturned && !isReplay;
+      if (isPlain && outcome.state === "done") runtime.scheduler.afterPoll(deliver);
+      else void this.#unhandled.alone(deliver);
+    });
+    run.onOver = () => this.#unhandled.stop();
     run.onIdle = () => this.#warnOfUnusedRecords();
   }
 
@@ -116,17 +133,23 @@ class Execution {
         this.#warnOfLateUse(undefined);
         return;
       }
-      if (this.#trace.isBehind) await this.#checkForSkips();
       this.#steps.noteReturn();
       if (this.#steps.count > 0) await this.#finishLeftovers();
+      if (this.#trace.isBehind) await this.#checkForSkips();
+      const { unfinished } = this.#steps;
+      if (this.#owed.size > 0 || this.#unhandled.isWatching)
+        await this.#run.active(() => this.#failIfUnhandled());
       this.#warnOfUnusedRecords();
-      if (!this.#hasFailed) this.#run.end(this.#done(result, undefined));
+      if (this.#hasFailed) return;
+      if (unfinished.length > 0) {
+        const message = `a task has returned before its steps: unless they lost a race, ${awaitCure}`;
+        this.#log.warn(message, { step: unfinished[0], count: unfinished.length });
+      }
+      this.#run.end(this.#done(result, undefined));
     } catch (thrown) {
       this.#warnOfOpenSteps();
       this.#failWith(this.#errorOf(thrown, undefined), thrown);
     }
-    for (const { name, error, promise } of this.#unusedFailures)
-      if (!promise.isUsed) this.#reportUnawaited(name, error);
   }
 
   /** Names what a failure cuts short. An unawaited undo looks just like work that should stop. */
@@ -135,15 +158,6 @@ class Execution {
     if (names.length === 0 || this.#run.isOver || this.#hasFailed) return;
     const message = `a task has failed before its steps ended, so they may not run, and nothing follows them: to undo work, ${awaitCure}`;
     this.#log.warn(message, { steps: names.slice(-loggedStepsMax), count: names.length });
-  }
-
-  /** Shows operators a failure that the task's code never sees. */
-  #reportUnawaited(step: string, error: TaskError): void {
-    this.#log.error(`a step that nobody awaits has failed: ${awaitCure}`, { step, error });
-    const { functionName, key } = splitEntityName(this.#run.name.entity);
-    const site = `[unawaited step of ${this.#replay.start.name}]`;
-    const failure = { code: error.code, message: `${step}: ${error.message}` };
-    this.#runtime.turns.meter.failures.noteOutsideTurn(functionName, site, key, failure);
   }
 
   /**
@@ -158,10 +172,48 @@ class Execution {
       const timeout = run.wait(this.#runtime.clusterNow() + graceMs);
       await run.active(() => Promise.race([this.#finish("unclear"), timeout]));
     }
-    const { unfinished } = this.#steps;
-    if (unfinished.length === 0) return;
-    const message = `a task has returned before its steps: unless they lost a race, ${awaitCure}`;
-    this.#log.warn(message, { step: unfinished[0], count: unfinished.length });
+  }
+
+  /**
+   * Fails a task that has returned, if an error in it is unhandled. The steps that its end cuts short
+   * are rejected first. That tells the losers of races, whose errors are handled, from forgotten steps.
+   */
+  async #failIfUnhandled(): Promise<void> {
+    if (this.#hasFailed) return;
+    this.#isCut = this.#isEnding = true;
+    const owed = [...this.#owed.values()].filter(({ step }) => !this.#steps.hasLostRace(step.name));
+    const cuts = owed.map(({ step, error }) => () => {
+      const cut = new LatticeError("cancelled", "the task returned before this step had ended");
+      this.#reject({ step, error: error ?? cut, isCut: error === undefined });
+    });
+    await Promise.all([...cuts, noop].map((cut) => this.#unhandled.alone(cut)));
+    const { all, failedSteps } = this.#unhandled;
+    if (all[0] === undefined || this.#run.isOver) return;
+    this.#hasFailed = true;
+    const error = this.#unhandledError(all[0]);
+    const undo = all.find((each) => each.error && !each.isCut && each.follower)?.follower;
+    // A step that was never begun is reached through the one before it.
+    const forgotten = all.flatMap(({ step }) =>
+      step === undefined ? [] : this.#names.has(step.name) ? step.name : (step.after ?? []),
+    );
+    const failure: Failure = {
+      ...this.#trace.concludeUnhandled(failedSteps),
+      ...(undo !== undefined && { undo }),
+      forgotten: [...new Set([...failedSteps, ...forgotten])].slice(0, forgottenMax),
+    };
+    if (!this.#refusals.has(error)) logThrown(this.#log, "a task failed", error);
+    const cause = error.cause !== undefined && { cause: causeOf(error.cause) };
+    this.#run.end({ state: "failed", error: errorOf(error), ...cause, failure });
+  }
+
+  #unhandledError({ step, error, isCut }: Delivery): LatticeError {
+    if (step === undefined) return error!;
+    const label = this.#label(step.name);
+    if (isCut) return misuse(`${label}: ${error!.message}: ${awaitCure}`);
+    const unhandled = `and nothing handled that (${awaitCure})`;
+    if (error === undefined) return misuse(`${label}: the code after it threw, ${unhandled}`);
+    const message = `${label}: it failed, ${unhandled}: ${error.message}`;
+    return new LatticeError("invalid_argument", message, { cause: error.cause });
   }
 
   async #finish(kind: "forgotten" | "unclear"): Promise<void> {
@@ -235,6 +287,7 @@ class Execution {
     });
     const refusal = new LatticeError(code, messageOf(message), details);
     this.#refusals.add(refusal);
+    if (!this.#run.isOver) this.#unhandled.noteDelivery({ error: refusal });
     throw refusal;
   };
 
@@ -256,9 +309,10 @@ class Execution {
     kind: "work" | "wait",
     perform: (record?: OpenStep) => Promise<Outcome>,
   ): Promise<unknown> {
-    let resolve: (result: unknown) => void;
-    let reject: (error: unknown) => void;
-    const promise = new StepPromise((...settlers) => ([resolve, reject] = settlers));
+    const promise = new StepPromise();
+    const step = this.#unhandled.noteAsked(name, promise);
+    if (this.#isCut) return promise;
+    if (kind === "work") this.#owed.set(name, { step });
     if (this.#run.isOver || this.#isEnding) {
       this.#warnOfLateUse(name);
       return promise;
@@ -279,33 +333,39 @@ class Execution {
       return outcome;
     };
     this.#take(name, begin).then(
-      (outcome) => {
-        if (this.#run.isOver) return;
-        if (this.#hasFailed) {
-          if (outcome.state === "failed") this.#trace.noteFailed(name, stepError(outcome.error));
-          return;
-        }
-        if (kind === "work") this.#trace.noteWorkEnded(name);
-        // A rejection in code that nobody awaits would end the process.
-        if (this.#steps.hasReturned && outcome.state === "failed") {
-          if (this.#steps.withhold(name) !== "lost") this.#reportUnawaited(name, outcome.error);
-          return;
-        }
-        if (!this.#steps.close(name)) return;
-        this.#meter.timeContinuation(() => {
-          if (outcome.state === "done")
-            return resolve(withBuffers(decoded(outcome.result), outcome.buffers));
-          const error = stepError(outcome.error, outcome.cause);
-          this.#trace.noteFailed(name, error);
-          if (!promise.isUsed) this.#unusedFailures.push({ name, error: outcome.error, promise });
-          promise.ignoreRejection();
-          this.#pauseNewWork();
-          reject(error);
-        });
-      },
+      (outcome) => this.#deliver(step, kind, outcome),
       (thrown: unknown) => this.#failWith(this.#named(thrown, name), thrown),
     );
     return promise;
+  }
+
+  #deliver(step: Asked, kind: "work" | "wait", outcome: Outcome): void {
+    if (this.#run.isOver || this.#isCut) return;
+    const { name, promise } = step;
+    const error = outcome.state === "failed" ? stepError(outcome.error, outcome.cause) : undefined;
+    if (error) this.#trace.noteFailed(name, error);
+    if (this.#hasFailed) return;
+    if (kind === "work") this.#trace.noteWorkEnded(name);
+    if (this.#steps.hasLostRace(name)) this.#owed.delete(name);
+    if (!this.#steps.close(name)) {
+      if (error && this.#owed.has(name)) this.#owed.set(name, { step, error });
+      return;
+    }
+    this.#owed.delete(name);
+    this.#meter.timeContinuation(() => {
+      if (outcome.state === "failed") {
+        this.#pauseNewWork();
+        return this.#reject({ step, error, inner: outcome.inner });
+      }
+      this.#unhandled.noteDelivery({ step });
+      promise.resolve(withBuffers(decoded(outcome.result), outcome.buffers));
+    });
+  }
+
+  #reject(delivery: Delivery & { readonly step: Asked }): void {
+    if (this.#run.isOver) return;
+    this.#unhandled.noteDelivery(delivery);
+    delivery.step.promise.reject(delivery.error);
   }
 
   /**
@@ -384,7 +444,7 @@ class Execution {
       const end = (ended: Attempted): void => {
         timer?.cancel();
         run.attempts.delete(abort);
-        if (!run.isOver) resolve(ended);
+        if (!run.isOver && !this.#isCut) resolve(ended);
       };
       const expire = (): void => {
         const message = `${this.#label(name)}: no result in ${String(timeoutMs)} ms`;
@@ -463,13 +523,18 @@ class Execution {
     rules: StepRules,
   ): Promise<StepRecord> {
     this.#meter.count("failures");
-    this.#trace.noteThrown(name, thrown);
+    const inner = this.#trace.noteThrown(name, thrown);
     const error = this.#errorOf(thrown, name);
     if (this.#refusals.has(thrown as object)) return { state: "failed", error };
     const log = this.#log.child({ step: name, attempt });
     logThrown(log, "a step failed", thrown);
     const { clusterNow, platform } = this.#runtime;
-    const failed: Outcome = { state: "failed", error, cause: causeOf(thrown) };
+    const failed: Outcome = {
+      state: "failed",
+      error,
+      cause: causeOf(thrown),
+      ...(inner.length > 0 && { inner }),
+    };
     if (this.#mistakes.has(thrown as object)) return failed;
     const delayMs = await nextAttemptInMs(rules, thrown, attempt, platform.random).catch(
       (bug: unknown) => logThrown(log, "a step's retry option threw, so no attempt follows", bug),
@@ -571,10 +636,12 @@ class Execution {
     const original = thrown instanceof LatticeError ? thrown.cause : thrown;
     const cause = original !== undefined && { cause: causeOf(original) };
     const failureOf = this.#trace.conclude(thrown, isRefusal);
-    this.#run.endAfterSteps(
-      () => ({ state: "failed", error, ...cause, failure: failureOf() }),
-      graceMs,
-    );
+    this.#run.endAfterSteps(() => {
+      const failure = failureOf();
+      // A retry would fail again with the failures that nothing has handled.
+      const steps = [...new Set([...failure.steps, ...this.#unhandled.failedSteps])];
+      return { state: "failed", error, ...cause, failure: { ...failure, steps } };
+    }, graceMs);
   }
 
   /**

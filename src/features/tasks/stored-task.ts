@@ -45,6 +45,8 @@ export interface Start {
    * is `null` once a forced retry was rewound (`endOrRewind`).
    */
   readonly outcomeCount?: number | null;
+  /** The steps that earlier runs have shown to be forgotten (`Failure`). The task's end waits for them. */
+  readonly forgotten?: readonly string[];
 }
 
 /** One run's exclusive right to record a task's progress. */
@@ -97,6 +99,8 @@ export interface Failure {
   readonly mustReach?: readonly string[];
   /** The last failed steps that the task caught and went on from, before it threw its own error. */
   readonly caught?: readonly string[];
+  /** The steps whose errors nothing has handled, which proves that they have lost no race. */
+  readonly forgotten?: readonly string[];
 }
 
 interface Ordered extends History {
@@ -123,6 +127,8 @@ export type Outcome = Ordered &
         readonly operatorMessage?: string;
         /** Set if a step's body succeeded, but its result could not be recorded. */
         readonly hadEffect?: true;
+        /** The failed steps inside this one whose error it has passed on. A replay does not reach them. */
+        readonly inner?: readonly string[];
         /** Where the task has failed. Only the outcome of a whole task has this. */
         readonly failure?: Failure;
       }

@@ -106,7 +106,9 @@ describe("random programs that are replayed after every outcome", () => {
       if (!begins.has(task.key)) begins.set(task.key, time.clock.now());
       // A step that never ends keeps the run from being suspended.
       if (!isChanging)
-        void task.step("stay", () => new Promise<void>(() => undefined), { attempts: 1_000 });
+        task
+          .step("stay", () => new Promise<void>(() => undefined), { attempts: 1_000 })
+          .catch(() => null);
       return program(task, time, begins.get(task.key)!, isChanging ? runCount : 0);
     }, count);
     for (const end of ends) assert.ok(Array.isArray(end), String(end));

@@ -159,7 +159,7 @@ describe("a task", () => {
   it("gets a notification that comes before its wait, during it, or beside a running step", async () => {
     await using s = await stage(async (task) => {
       if (task.id === "early") await task.sleep("first", 5_000);
-      if (task.id === "beside") void task.step("long", never);
+      if (task.id === "beside") task.step("long", never).catch(() => null);
       return task.waitFor("go");
     });
     for (const id of ["during", "beside", "early"]) {

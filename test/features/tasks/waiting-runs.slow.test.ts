@@ -103,34 +103,27 @@ test("a suspended run that begins a step is reported", async () => {
   assert.match(warnings.join(), /suspended while it awaited something outside a step/);
 });
 
-test("steps that nobody awaits run before the task ends, even if one fails", async () => {
+test("steps that nobody awaits run before the task ends", async () => {
   const sent: string[] = [];
   const { seen } = await start(async (task) => {
     const mail = async (to: string): Promise<void> => {
-      await task.step(`find ${to}`, () => to !== "bob" || task.fail("not_found", "gone"));
+      await task.step(`find ${to}`, () => 1);
       await task.step(`mail ${to}`, () => sent.push(to));
     };
     await Promise.race([task.step("a", () => 1), task.step("b", () => 1)]);
-    for (const to of ["ann", "bob", "eve"]) void mail(to);
+    for (const to of ["ann", "eve"]) void mail(to);
     return "done";
   });
   assert.deepEqual([sent, seen.ends], [["ann", "eve"], ["done"]]);
 });
 
-test("a failure inside a step that nobody awaits does not hold the task for good", async () => {
-  const { seen, time } = await start((task) => {
-    void task.step("outer", () => task.step("inner", () => task.fail("not_found", "gone")));
-    return "done";
-  });
-  await time.sleep(5_100);
-  assert.deepEqual(seen.ends, ["done"]);
-});
-
-test("a step that is left running gets five seconds, and is reported if that is too short", async () => {
+test("a step that may have lost a race gets five seconds, and is reported if that is too short", async () => {
   for (const ms of [4_000, 60_000]) {
     let isSent = false;
     const { seen, warnings, time } = await start(async (task, pause) => {
-      void task.step("slow", ({ signal }) => pause(ms).then(() => (isSent = !signal.aborted)));
+      task
+        .step("slow", ({ signal }) => pause(ms).then(() => (isSent = !signal.aborted)))
+        .catch(() => null);
       return await task.step("quick", () => "done");
     });
     await time.sleep(5_100);
@@ -161,20 +154,6 @@ for (const [when, undo] of Object.entries(unawaitedUndos)) {
     assert.match(warnings.join(), /await every step.*"undo"/);
   });
 }
-
-test("a failed step is listed among the failures if its task never awaits it", async () => {
-  const { seen, node } = await start(async (task) => {
-    const bad = (name: string) => task.step(name, () => task.fail("not_found", "gone"));
-    void bad("early");
-    const awaitedLater = bad("caught");
-    await task.sleep("rest", 20);
-    await awaitedLater.catch(() => null);
-    void bad("late");
-    return "done";
-  });
-  const listed = node.parts.turns.meter.failures.all[0]!.errors.latest.map(({ thrown }) => thrown);
-  assert.deepEqual([seen.ends, listed.sort()], [["done"], ["early: gone", "late: gone"]]);
-});
 
 test("a step that is retried after it lost against a sleep is reported", async () => {
   const { warnings } = await start(async (task) => {
