@@ -345,7 +345,7 @@ class Execution {
     const error = outcome.state === "failed" ? stepError(outcome.error, outcome.cause) : undefined;
     if (error) this.#trace.noteFailed(name, error);
     if (this.#hasFailed) return;
-    if (kind === "work") this.#trace.noteWorkEnded(name);
+    if (kind === "work" && !this.#steps.hasReturned) this.#trace.noteWorkEnded(name);
     if (this.#steps.hasLostRace(name)) this.#owed.delete(name);
     if (!this.#steps.close(name)) {
       if (error && this.#owed.has(name)) this.#owed.set(name, { step, error });
