@@ -365,7 +365,7 @@ class Execution {
   #reject(delivery: Delivery & { readonly step: Asked }): void {
     if (this.#run.isOver) return;
     this.#unhandled.noteDelivery(delivery);
-    delivery.step.promise.reject(delivery.error);
+    delivery.step.promise.reject(delivery.error!);
   }
 
   /**

@@ -134,7 +134,7 @@ describe("a task", () => {
   before(() => {
     listeners = process
       .listeners("unhandledRejection")
-      .filter(({ name }) => !/^onUnhandled/.test(name));
+      .filter(({ name }) => !name.startsWith("onUnhandled"));
     process.on("unhandledRejection", noop);
     for (const listener of listeners) process.off("unhandledRejection", listener);
   });
