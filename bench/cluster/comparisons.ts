@@ -1,7 +1,7 @@
 /** The benches that compare this tree with a commit: `npm run bench -- --against COMMIT`. */
 import { atPlaces, type ClusterBench, type Target } from "../lib/cluster-bench.ts";
 import { closed } from "../lib/load.ts";
-import { callingTimersAgainst, composingAgainst, passingTimeAgainst } from "./composing-bench.ts";
+import { callingTimersAgainst, composingAgainst } from "./composing-bench.ts";
 import { copiesBench, copiesName } from "./copies-bench.ts";
 import { everydayAgainst, everydayBench } from "./everyday/bench.ts";
 import { flightsAgainst } from "./flights-bench.ts";
@@ -17,7 +17,6 @@ export const comparisons: Readonly<Record<string, (commit: string) => ClusterBen
   replicated: (commit) => callsAgainst(commit, "replicated", "-replicated"),
   start: startAgainst,
   composing: composingAgainst,
-  "passing-time": passingTimeAgainst,
   "calling-timers": callingTimersAgainst,
   flights: flightsAgainst,
   [everydayBench.name]: everydayAgainst,

@@ -11,27 +11,11 @@ const sides = {
 const loadOf = (operation: Operation): ClosedLoad => closed(64, { operation, callCount: 8_000 });
 
 export function composingAgainst(commit: string): ClusterBench {
-  const operations = ["plain", "nested", "timer", "transfer"] as const;
-  return costsOf("composing", "Handlers and timers", commit, operations);
-}
-
-/** These calls leave what they have drawn in their keys, so they share no servers with other loads. */
-export function passingTimeAgainst(commit: string): ClusterBench {
-  return costsOf("passing-time", "Handlers that pass the time on", commit, ["nestedWithTime"]);
-}
-
-function costsOf(
-  name: string,
-  what: string,
-  commit: string,
-  operations: readonly Operation[],
-): ClusterBench {
-  const loads = operations.map(loadOf);
+  const loads = (["plain", "nested", "timer", "transfer"] as const).map(loadOf);
   const targets = loads.flatMap((load) => [costOf("1 node", load), costOf("3 nodes", load)]);
-  return { ...benchOf(name, what, commit, targets), warmUpCount: 15_000 };
+  return { ...benchOf("composing", "Handlers and timers", commit, targets), warmUpCount: 15_000 };
 }
 
-/** These wait for the notices that end the timers' records, so they are a bench of their own. */
 export function callingTimersAgainst(commit: string): ClusterBench {
   const weighed = { ...loadOf("callingTimer"), keys: "new", weighedAfterMs: 0 } as const;
   const load = { ...weighed, callCount: 100_000 };

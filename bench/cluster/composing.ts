@@ -5,20 +5,17 @@ import { crdt, defineFunction, transaction } from "../../src/entry/main.ts";
 import type { Node } from "../../src/entry/node.ts";
 import { startNode } from "../lib/start-node.ts";
 import type { Subject } from "../lib/subject.ts";
+import { cleanUpMs } from "./durable-nodes.ts";
 import { settled } from "./latticework.ts";
 
 const timerMs = 200;
 const lookMs = 20;
-/** The notices that end the records of a timer's calls have all been sent this long after it fired. */
-const noticesMs = 21_000;
-/** When a timer of this process has last called another key. */
-let calledAt = -Infinity;
 
 // The option keeps the functions the same when `--against` runs them on an older release.
 const define = defineFunction.with({ strict: true });
 const ledger = define({
   state: { count: crdt.counter() },
-  handlers: { book: (ctx, _at: number) => ctx.state.count.add(1) },
+  handlers: { book: (ctx) => ctx.state.count.add(1) },
 });
 const account = define({
   state: { count: crdt.counter(), seenAt: crdt.register(0) },
@@ -28,29 +25,20 @@ const account = define({
       ctx.state.seenAt.set(ctx.now());
     },
     async nested(ctx): Promise<void> {
-      await ctx.get(ledger, ctx.key).book(0);
-      ctx.state.count.add(1);
-    },
-    async nestedWithTime(ctx): Promise<void> {
-      await ctx.get(ledger, ctx.key).book(ctx.now());
+      await ctx.get(ledger, ctx.key).book();
       ctx.state.count.add(1);
     },
     transfer: transaction(async (ctx): Promise<void> => {
-      await ctx.get(ledger, ctx.key).book(0);
+      await ctx.get(ledger, ctx.key).book();
       ctx.state.count.add(-1);
     }),
     timer: (ctx): void => void ctx.schedule("plain", { inMs: timerMs }),
-    callingTimer: (ctx): void => void ctx.schedule("charge", { inMs: timerMs }),
-    async charge(ctx): Promise<void> {
-      calledAt = performance.now();
-      await ctx.get(ledger, ctx.key).book(0);
-      ctx.state.count.add(1);
-    },
+    callingTimer: (ctx): void => void ctx.schedule("nested", { inMs: timerMs }),
   },
 });
 const functions = { account, ledger };
 
-export type Operation = Exclude<keyof typeof account.handlers, "charge">;
+export type Operation = keyof typeof account.handlers;
 
 export function composing(nodeCount: 1 | 3): Subject {
   let node: Node<typeof functions>;
@@ -69,7 +57,7 @@ export function composing(nodeCount: 1 | 3): Subject {
     },
     async finish() {
       while (node.status().timers > 0) await pause(lookMs);
-      await pause(Math.max(0, calledAt + noticesMs - performance.now()));
+      await pause(cleanUpMs);
     },
   };
 }

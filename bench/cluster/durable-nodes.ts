@@ -7,7 +7,7 @@ import type { Subject } from "../lib/subject.ts";
 import { settled } from "./latticework.ts";
 
 /** Decisions are removed soon after the answer, and that belongs to the cost of a transaction. */
-const cleanUpMs = 150;
+export const cleanUpMs = 150;
 
 export function durableNodes(
   functions: Functions,

@@ -22,6 +22,8 @@ export interface Answer {
 function slidingWindow({ limit, windowMs }: Limit) {
   return defineFunction({
     description: `At most ${limit} calls of a key in ${windowMs} ms.`,
+    // A call counts even if the handler that has made it then refuses, as after a wrong password.
+    autonomous: true,
     state: { grants: crdt.map<number>() },
     handlers: {
       take(ctx): Answer {

@@ -1,8 +1,8 @@
 /**
- * An order as a saga: every step is a turn of its own, safe before the next one begins, and where a
- * step cannot be done the steps before it are undone. There is no transaction over the three.
+ * An order as a saga. Each send begins a transaction of its own, so the stock, which all orders want,
+ * is not locked while an account is charged. If the charge is refused, the order gives the stock back.
  *
- *     order.place ─send─▶ stock.reserve ─send─▶ order.reserved ─ask─▶ account.charge
+ *     order.place ─send─▶ stock.reserve ─send─▶ order.reserved ─get─▶ account.charge
  *                           │ too few                │ refused             │ done
  *                           ▼                        ▼                     ▼
  *                     order.soldOut            stock.release          stock.take
@@ -43,7 +43,7 @@ export const order = defineFunction({
       try {
         await ctx.get(account, customer).charge(amount);
       } catch (error) {
-        // Whatever else went wrong fails this turn, which the outbox of the stock makes again.
+        // Only a refusal declines the order. Any other error leaves it as it was.
         if (!(error instanceof LatticeError) || error.code !== "failed_precondition") throw error;
         ctx.state.status.set("declined");
         ctx.state.reason.set("payment declined");

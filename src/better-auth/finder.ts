@@ -35,15 +35,20 @@ type Candidates = {
 /** A row is joined only if all is shorter than this. Even at three bytes a character, a result holds it. */
 const joinedCharactersMax = 300_000;
 
+/** All tables share one function, so a search that took its lock would make all commits take turns. */
+export const unlocked = { readFrom: "primary" } as const;
+
 export const leftOutAdvice = "some rows cannot be searched: latticework doctor says why";
 
 export class Finder {
   readonly #ctx: Reader;
   readonly #rows: RowFunction;
+  readonly #isInTransaction: boolean;
 
-  constructor(ctx: Reader, rows: RowFunction) {
+  constructor(ctx: Reader, rows: RowFunction, { isInTransaction }: { isInTransaction: boolean }) {
     this.#ctx = ctx;
     this.#rows = rows;
+    this.#isInTransaction = isInTransaction;
   }
 
   async find(search: Search): Promise<Found> {
@@ -74,7 +79,7 @@ export class Finder {
 
   /** Samples the last row in a range of the index `created`. */
   async #lastIn(range: { lt: string } | { prefix: string }): Promise<Sample | undefined> {
-    const options = { order: "created", descending: true, limit: 1 } as const;
+    const options = { ...unlocked, order: "created", descending: true, limit: 1 } as const;
     for (let created = range; ;) {
       const [match] = (await this.#ctx.find(this.#rows, { created }, options).page()).items;
       if (match === undefined) return undefined;
@@ -133,15 +138,20 @@ export class Finder {
 
   async #page({ where, cursor }: Search, candidates: Candidates, options: object): Promise<Found> {
     const page = await this.#ctx
-      .find(this.#rows, candidates, options)
+      .find(this.#rows, candidates, { ...options, ...unlocked })
       .page({ query: "read", input: where, cursor });
     this.#checkWhole(page);
-    const rows = page.items.map(({ result }) => result).filter((row) => row !== null);
-    return { rows, cursor: page.cursor ?? null };
+    const found = page.items.filter(({ result }) => result !== null);
+    const keys = found.map(({ key }) => key);
+    // A transaction reads the rows again, to lock them and to see its own changes.
+    const rows = this.#isInTransaction
+      ? await this.#ctx.queryMany(this.#rows, keys, "read", where)
+      : found.map(({ result }) => result);
+    return { rows: rows.filter((row) => row !== null), cursor: page.cursor ?? null };
   }
 
   async #count(where: Candidates): Promise<number> {
-    const total = await this.#ctx.total(this.#rows, { where });
+    const total = await this.#ctx.total(this.#rows, { where, ...unlocked });
     this.#checkWhole(total);
     return total.count;
   }

@@ -12,7 +12,7 @@ import {
   type Shape,
 } from "latticework";
 import { matches } from "./conditions.ts";
-import { Finder, leftOutAdvice, type Reader } from "./finder.ts";
+import { Finder, leftOutAdvice, unlocked, type Reader } from "./finder.ts";
 import { applyOnDelete, type Referrers } from "./on-delete.ts";
 import { emailMark, idMark, profileOf, type AuthUser } from "./profile.ts";
 import { rowIndex } from "./row-index.ts";
@@ -95,13 +95,14 @@ const authRow = define({
       if (at !== null) ctx.expireIn(Math.min(lifeMsMax, Math.max(0, at - ctx.now()) + graceMs));
       return row;
     }),
-    /** Locks a key that holds no row, and stands for a search. */
+    /** Locks a key against readers too, and changes nothing. */
     guard: internal((): void => undefined),
-    /** Applies `onDelete` to the rows that refer to an expired one. It runs on a key that holds no row. */
-    release: internal(
-      transaction((ctx, [{ references = [], model }, row]: [Table, Row]): Promise<void> =>
-        applyOnDelete(referrersOn(ctx), references, model, row),
-      ),
+    /**
+     * Applies `onDelete` to the rows that refer to an expired one. It runs on a key that holds no row, as a
+     * call of its own, so that its failure undoes its writes but not `onExpire`.
+     */
+    release: internal((ctx, [{ references = [], model }, row]: [Table, Row]): Promise<void> =>
+      applyOnDelete(referrersOn(ctx), references, model, row),
     ),
   },
   queries: {
@@ -119,7 +120,7 @@ const authRow = define({
     try {
       await ctx.get(authRow, hashOf("expired", ctx.key)).release([table, row]);
     } catch (error) {
-      // A foreign key forbids it, or a node cannot take part yet. Better Auth ignores the row meanwhile.
+      // A foreign key forbids it, or the search has failed. Better Auth ignores the row meanwhile.
       const reason = (error as Error).message;
       ctx.log.warn("an expired row stays for another hour", { model: table.model, reason });
       ctx.expireIn(graceMs);
@@ -132,8 +133,11 @@ const authStore = define({
   handlers: {
     commit: transaction(async (ctx, all: Commit): Promise<Committed> => {
       checkCaller(ctx);
+      // Readers share a lock. So without this one, a row could gain a referrer after the search for those.
+      if (all.reads.length > 0)
+        await Promise.all(deletedKeysOf(all).map((key) => ctx.get(authRow, key).guard()));
       for (const [at, [search, digest]] of all.reads.entries()) {
-        // A search locks only what it finds. So two commits that depend on finding nothing take turns here.
+        // A search locks only what it finds. So two commits that depend on finding nothing take turns at a key that stands for it.
         if (valueIn(search.where, "id") === undefined)
           await ctx.get(authRow, hashOf(search.table.model, search.where)).guard();
         if (digestOf(await find(ctx, search)) !== digest) return { stale: at };
@@ -157,7 +161,7 @@ const authStore = define({
   queries: {
     find(ctx, search: Search): Promise<Found> {
       checkCaller(ctx);
-      return find(ctx, search);
+      return new Finder(ctx, authRow, { isInTransaction: false }).find(search);
     },
   },
 });
@@ -166,6 +170,11 @@ const authStore = define({
 function checkCaller({ caller: { principal = authServer.id }, fail }: Reader): void {
   if (principal !== authServer.id)
     fail("permission_denied", `only the principal authServer may use the rows of Better Auth`);
+}
+
+function deletedKeysOf({ writes }: Commit): string[] {
+  const deletions = writes.filter(({ change }) => change.type === "delete");
+  return [...new Set(deletions.flatMap(({ model, ids }) => ids.map((id) => keyOf(model, id))))];
 }
 
 /**
@@ -179,8 +188,9 @@ async function targetsOf(ctx: Reader, { model, ids, where }: Write) {
   return [keys.filter((_key, at) => rows[at] !== null), []] as const;
 }
 
+/** Searches in a transaction, and locks the rows that it finds. */
 function find(ctx: Reader, search: Search): Promise<Found> {
-  return new Finder(ctx, authRow).find(search);
+  return new Finder(ctx, authRow, { isInTransaction: true }).find(search);
 }
 
 function referrersOn(ctx: Omit<Reader, "get"> & Pick<HandlerContext<Shape>, "get">): Referrers {
@@ -202,7 +212,8 @@ function referrersOn(ctx: Omit<Reader, "get"> & Pick<HandlerContext<Shape>, "get
 
 /**
  * Reads a user's name and address, in a handler, a query or a task's step. Resolves with `null` if there is
- * no such user. It checks no grant, so your function decides who may see whom.
+ * no such user. It checks no grant, so your function decides who may see whom. It takes no lock, so the user
+ * may change before your handler ends. In a handler of an autonomous function, it fails with `invalid_argument`.
  * @param who an id, or an address in any case. The default is the caller's principal. `null` and `undefined` find nobody
  * @example
  * ```ts
@@ -222,11 +233,12 @@ export async function userOf(
   const wanted = who.length === 0 ? ctx.caller?.principal : who[0];
   const [isId, text] = [typeof wanted === "string", textIn(wanted)];
   if (text === null) return null;
-  const [user] = isId ? await ctx.queryMany(authRow, [keyOf("user", text)], "profile") : [];
+  const keys = [keyOf("user", text)];
+  const [user] = isId ? await ctx.queryMany(authRow, keys, "profile", undefined, unlocked) : [];
   if (user) return user;
   // The options may give the table another name, which the nodes do not know.
   const page = await ctx
-    .find(authRow, { user: (isId ? idMark : emailMark)(text) }, { limit: 1 })
+    .find(authRow, { user: (isId ? idMark : emailMark)(text) }, { limit: 1, ...unlocked })
     .page({ query: "profile" });
   if (page.items.length === 0 && page.leftOut)
     throw new LatticeError("failed_precondition", leftOutAdvice);

@@ -2,7 +2,7 @@
 import type { TestContext } from "node:test";
 import { betterAuth, type BetterAuthOptions } from "better-auth";
 import { organization } from "better-auth/plugins";
-import { crdt, defineFunction } from "latticework";
+import { crdt, defineFunction, transaction } from "latticework";
 import { authFunctions, authServer, latticeworkAdapter, userOf } from "latticework/better-auth";
 import { createTestCluster } from "latticework/testing";
 
@@ -10,6 +10,7 @@ export type Untyped = Record<string, (input: unknown) => Promise<unknown>>;
 
 export const password = "long enough";
 export const hourMs = 60 * 60_000;
+export const lingerMs = 2_000;
 const counter = defineFunction({
   state: { count: crdt.counter() },
   handlers: { add: (ctx) => ctx.state.count.add(1) },
@@ -24,9 +25,28 @@ const people = defineFunction({
   },
 });
 
+const visitor = defineFunction({
+  whenSplit: "serve",
+  state: { name: crdt.register("") },
+  handlers: {
+    read: (ctx, who: string | { email: string }) => userOf(ctx, who),
+    // In a transaction, a sleep releases no lock.
+    linger: transaction(async (ctx, who: string | { email: string }): Promise<void> => {
+      ctx.state.name.set((await userOf(ctx, who))!.name);
+      await ctx.sleep(lingerMs);
+    }),
+  },
+});
+
+const audit = defineFunction({
+  autonomous: true,
+  state: { name: crdt.register("") },
+  handlers: { read: (ctx, id: string) => userOf(ctx, id) },
+});
+
 export async function open(t: TestContext, more: BetterAuthOptions = {}) {
   const cluster = await createTestCluster({
-    functions: { ...authFunctions, counter, people },
+    functions: { ...authFunctions, counter, people, visitor, audit },
     // A user's token is a name, and the time until which the nodes trust it.
     auth({ token = "" }) {
       const [id = "", until] = token.split(" ");

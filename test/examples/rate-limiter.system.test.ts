@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { crdt, defineFunction } from "latticework";
 import { createTestCluster, type TestCluster } from "latticework/testing";
 import {
   functions,
@@ -96,6 +97,23 @@ test("a limit that is used up stays so when the primary dies", async () => {
   await takeMany(cluster, limit);
   cluster.crash(cluster.primaryOf("login", "ann"));
   assert.equal((await takeMany(cluster, 1))[0]?.allowed, false);
+});
+
+test("a call counts although the handler that has made it refuses", async () => {
+  const safe = defineFunction({
+    state: { pin: crdt.register("1234") },
+    handlers: {
+      async open(ctx, pin: string): Promise<void> {
+        const { allowed } = await ctx.get(functions.login, ctx.key).take();
+        if (!allowed) ctx.fail("failed_precondition", "too many guesses");
+        if (pin !== ctx.state.pin.value) ctx.fail("permission_denied", "wrong PIN");
+      },
+    },
+  });
+  await using cluster = await createTestCluster({ functions: { ...functions, safe }, seed: 46 });
+  const ann = cluster.client.get("safe", "ann");
+  for (let count = 0; count < limit; count++) await assert.rejects(ann.open("0000"), /wrong PIN/);
+  await assert.rejects(ann.open("1234"), /too many guesses/);
 });
 
 test("the program of the rate limiter allows, refuses and allows again", async () => {

@@ -1,5 +1,5 @@
 /** A bank in which each account is a key without a tag. */
-import { crdt, defineFunction, transaction } from "latticework";
+import { crdt, defineFunction } from "latticework";
 import { connect } from "latticework/client";
 import { eachIndex } from "../../lib/each-index.ts";
 import { keyOf } from "../../lib/load.ts";
@@ -12,13 +12,11 @@ const account = defineFunction({
   state: { balance: crdt.counter() },
   handlers: {
     deposit: (ctx, amount: number) => ctx.state.balance.add(amount),
-    transfer: transaction(
-      async (ctx, { to, amount }: { to: string; amount: number }): Promise<void> => {
-        if (ctx.state.balance.value < amount) ctx.fail("failed_precondition", "too little");
-        ctx.state.balance.add(-amount);
-        await ctx.get(account, to).deposit(amount);
-      },
-    ),
+    async transfer(ctx, { to, amount }: { to: string; amount: number }): Promise<void> {
+      if (ctx.state.balance.value < amount) ctx.fail("failed_precondition", "too little");
+      ctx.state.balance.add(-amount);
+      await ctx.get(account, to).deposit(amount);
+    },
   },
   queries: { balance: (ctx) => ctx.state.balance.value },
 });

@@ -60,7 +60,10 @@ export const show = define({
       if (ctx.state.seats.get(seat)?.status === "held") ctx.state.seats.delete(seat);
     }),
 
-    /** The seats, the buyer's wallet and the start of the task commit together, or not at all. */
+    /**
+     * The seats, the buyer's wallet and the start of the task commit together, or not at all.
+     * `transaction` passes the wallet's refusal on to the buyer.
+     */
     buy: transaction(
       handler(z.array(seatName).min(1), async (ctx, seats) => {
         const user = userOf(ctx);

@@ -1,5 +1,5 @@
 /** A user's play money, in whole dollars, and tickets. The key is the user's id. */
-import { crdt, handler, internal, transaction, type HandlerContext } from "latticework";
+import { crdt, handler, internal, type HandlerContext } from "latticework";
 import { z } from "zod";
 import { define } from "@/server/define";
 
@@ -16,13 +16,11 @@ export const wallet = define({
   state,
   handlers: {
     /** Both wallets change, or neither, whichever nodes they are on. */
-    give: transaction(
-      handler(gift, async (ctx, { to, amount }): Promise<void> => {
-        if (to === ctx.key) ctx.fail("invalid_argument", "That is your own wallet.");
-        charge(ctx, amount);
-        await ctx.get(wallet, to).receive(amount);
-      }),
-    ),
+    give: handler(gift, async (ctx, { to, amount }): Promise<void> => {
+      if (to === ctx.key) ctx.fail("invalid_argument", "That is your own wallet.");
+      charge(ctx, amount);
+      await ctx.get(wallet, to).receive(amount);
+    }),
 
     charge: internal(charge),
 

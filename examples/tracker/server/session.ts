@@ -11,6 +11,8 @@ const password = z.string().min(10, "Passwords have at least 10 characters.").ma
 const credentials = z.object({ username, password });
 const newUser = credentials.extend({ name: text(60) });
 
+// Keep this function without state, so that each of its calls takes effect by itself. With state,
+// refusing a wrong password would undo `attemptSignIn`, and nothing would limit the guesses.
 export const session = defineFunction({
   handlers: {
     signUp: handler(newUser, async (ctx, { username, name, password }) => {
