@@ -36,11 +36,10 @@ const filledBytesMax = (outboxBytesMax * 3) / 4;
 /** The size of the redelivered calls in an outbox, well below a follower's window for events. */
 const redeliveredBytesMax = 256 * 1024;
 
-export function resolveBatch(services: TurnServices): TurnOperation {
-  const { registry, values } = services;
+export function resolveBatch({ registry, values }: TurnServices): TurnOperation {
   return draftOperation(registry, (draft, { request }) =>
     // Only nodes send this operation, so its input is trusted.
-    resolveOldest(draft, values.decode(request.input) as Value & BatchRequest, services),
+    resolveOldest(draft, values.decode(request.input) as Value & BatchRequest),
   );
 }
 
