@@ -103,7 +103,7 @@ test("a call counts although the handler that has made it refuses", async () => 
   const safe = defineFunction({
     state: { pin: crdt.register("1234") },
     handlers: {
-      async open(ctx, pin: string): Promise<void> {
+      async unlock(ctx, pin: string): Promise<void> {
         const { allowed } = await ctx.get(functions.login, ctx.key).take();
         if (!allowed) ctx.fail("failed_precondition", "too many guesses");
         if (pin !== ctx.state.pin.value) ctx.fail("permission_denied", "wrong PIN");
@@ -112,8 +112,8 @@ test("a call counts although the handler that has made it refuses", async () => 
   });
   await using cluster = await createTestCluster({ functions: { ...functions, safe }, seed: 46 });
   const ann = cluster.client.get("safe", "ann");
-  for (let count = 0; count < limit; count++) await assert.rejects(ann.open("0000"), /wrong PIN/);
-  await assert.rejects(ann.open("1234"), /too many guesses/);
+  for (let count = 0; count < limit; count++) await assert.rejects(ann.unlock("0000"), /wrong PIN/);
+  await assert.rejects(ann.unlock("1234"), /too many guesses/);
 });
 
 test("the program of the rate limiter allows, refuses and allows again", async () => {

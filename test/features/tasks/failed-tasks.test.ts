@@ -12,6 +12,7 @@ import { Draft } from "../../../src/state/draft.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { scalarBytesOf } from "../../../src/state/envelope/failed-task-records.ts";
 import { variants } from "../../support/is-thorough.ts";
+import type { Runtime } from "../../../src/runtime/feature.ts";
 
 for (const [limit, count, bytes] of variants([
   ["size", 100, limits.failedTasksBytesMax / 90],
@@ -57,8 +58,9 @@ test("a failed task that format 10 has stored can be read and retried", () => {
   const failed = kept.withId("one")!;
   assert.deepEqual([kept.count, failed.step, failed.retryCount], [1, "charge", 1]);
   const draft = new Draft({ entity, shape: {}, writer: 1, hybridTime: entity.hybridTime + 1 });
-  assert.equal(retry(draft, failed, { force: false, now: 0 }), "needs-force");
-  assert.equal(retry(draft, failed, { force: true, now: 0 }), "done");
+  const services = {} as Runtime;
+  assert.equal(retry(services, draft, failed, { force: false, now: 0 }), "needs-force");
+  assert.equal(retry(services, draft, failed, { force: true, now: 0 }), "done");
   const task = StoredTask.find(draft.taskRecords, failed.token)!;
   assert.deepEqual([...task.list("step").keys()].sort(), ["reserve", "undo"]);
   assert.deepEqual([decoded(task.start.input), task.hasNote(["approval"])], ["größer", true]);

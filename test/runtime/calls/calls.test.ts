@@ -202,9 +202,7 @@ void test("calls between nodes of one table do not make them compare tables", as
 
 test("a call to a node without a link ends at once, and says that it did not run", () => {
   const answers: string[] = [];
-  const attempts = new Attempts({ link: () => undefined, send: () => undefined }, () =>
-    Promise.resolve(null),
-  );
+  const attempts = new Attempts({ link: () => undefined, send: () => undefined });
   const attempt = {
     answered: (message: ReplyMessage | FailureMessage): void => {
       if (message.type === "failure") answers.push(`${message.code} ${message.indeterminate}`);

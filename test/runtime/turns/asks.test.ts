@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { parseAskPath } from "../../../src/runtime/turns/ask-path.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { isYounger } from "../../../src/runtime/turns/age.ts";
@@ -97,9 +96,8 @@ test("an ask carries its chain, age, protection and the time that is left", asyn
   const [ask] = s.asks;
   assert.ok(ask !== undefined);
   assert.deepEqual(ask.metadata.chain, ["shop/a"]);
-  const { caller, number, path } = ask.metadata;
-  assert.deepEqual([caller, number, parseAskPath(path).repeat], ["c", 4, 1]);
-  assert.deepEqual([ask.settled, ask.metadata.endsAt], [2, 9]);
+  const { caller, number, endsAt } = ask.metadata;
+  assert.deepEqual([caller, number, endsAt], ["c", 4, 9]);
   assert.ok(ask.metadata.ageTime > 0);
   assert.equal(ask.metadata.ageId, "c:4");
   assert.equal(ask.timeoutMs, 30_000);

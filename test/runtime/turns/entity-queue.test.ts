@@ -4,12 +4,8 @@ import fc from "fast-check";
 import { EntityQueue } from "../../../src/runtime/turns/entity-queue.ts";
 import type { Turn } from "../../../src/runtime/turns/turn.ts";
 
-function turnOf(ageTime: number, isNested: boolean): Turn {
-  return { ageTime, ageId: "", isNested, isQueued: false, operation: {} } as unknown as Turn;
-}
-
 const step = fc.oneof(
-  fc.record({ do: fc.constant("come" as const), age: fc.nat(9), isNested: fc.boolean() }),
+  fc.record({ do: fc.constant("come" as const) }),
   fc.record({ do: fc.constant("shift" as const) }),
   fc.record({ do: fc.constant("drop" as const), place: fc.nat(40) }),
 );
@@ -21,7 +17,7 @@ test("a queue behaves like a plain list of all who wait", () => {
       const waiting: Turn[] = [];
       for (const one of steps) {
         if (one.do === "come") {
-          const turn = turnOf(one.age, one.isNested);
+          const turn = { isQueued: false, operation: {} } as unknown as Turn;
           queue.push(turn);
           waiting.push(turn);
         } else if (one.do === "shift") {
@@ -31,8 +27,6 @@ test("a queue behaves like a plain list of all who wait", () => {
           if (turn !== undefined) queue.drop(turn);
         }
         assert.equal(queue.waitingCount, waiting.length);
-        const ages = waiting.filter(({ isNested }) => isNested).map(({ ageTime }) => ageTime);
-        assert.equal(queue.oldestNested?.ageTime ?? Infinity, Math.min(...ages));
       }
     }),
   );
