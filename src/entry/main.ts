@@ -157,6 +157,7 @@ export type {
   LeftOutKey,
   Match,
   Matches,
+  NestedSearchOptions,
   Page,
   Paged,
   PendingPage,

@@ -574,7 +574,6 @@ export class NodeParts {
       calls: this.caller,
       watchedCalls: () => this.hooks.watchedCalls,
       moves: this.running,
-      promote: (turn) => this.hooks.transactor!.promote(turn),
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {

@@ -74,7 +74,6 @@ import { Entity } from "../state/entity.ts";
 import { CallerRecords } from "../state/envelope/caller-records.ts";
 import { Outbox } from "../state/envelope/outbox.ts";
 import { Reach } from "../features/transactions/reach.ts";
-import { CallNames } from "../runtime/context/call-id.ts";
 import { OpenCalls } from "../runtime/turns/open-calls.ts";
 
 /** The classes that calls use, and of which an idle node may have no instance. */
@@ -119,7 +118,6 @@ const transient = [
   Line,
   RootLine,
   OpenCalls,
-  CallNames,
   PartCall,
   Reach,
   Turn,

@@ -57,7 +57,7 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
         searchDiscreetly(own, some, { requester, deadlineAt, signal });
       const target = runtime.registry.find(call.functionName);
       const isOfKeys = (call.input as SearchInput).type === "queryMany";
-      if (isOfKeys || !locksRead(turn, runtime, target, readFrom)) return search(call);
+      if (isOfKeys || !locksRead(turn, target, readFrom)) return search(call);
       return searchLocked(turn, runtime, call, search);
     };
   const lazy = (verb: Verb) => (turn: Turn) =>
@@ -75,7 +75,7 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
           const read = methodOf(runtime, "queryMany", () => callOf(turn, "primary"));
           const of = definitionOf(runtime, "queryMany", target);
           turn.checkActive();
-          return locksRead(turn, runtime, of, splitOptions("queryMany", rest).readFrom)
+          return locksRead(turn, of, splitOptions("queryMany", rest).readFrom)
             ? queryManyLocked(turn, runtime, read, [target, ...rest])
             : read(target, ...rest);
         }),

@@ -63,7 +63,6 @@ export class Coordinator implements Transactor, Coordination {
     const attempt = (turn.part = this.#begin(turn));
     if (turn.hasRun) turn.operation.mayBeRoot = true;
     for (const { request } of turn.joined ?? []) attempt.lockNow(request.address);
-    this.runtime.turns.promoted(turn);
   }
 
   review(queue: EntityQueue): void {

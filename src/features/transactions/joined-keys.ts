@@ -54,7 +54,7 @@ export class StandIns implements JoinedKeys {
     if (turn.draft!.isFork) throw splitRefused(standIn);
     const hasAwaited = queues.get(turn.name)?.running === turn;
     if (turn.part === undefined && (hasAwaited || queues.get(address.name)?.isHeld === true))
-      this.#runtime.promote!(turn);
+      turn.promote();
     if (turn.part?.lockNow(address) === false) throw isHeld(standIn);
     this.#begin(standIn, this.#storeOf(turn));
     if (turn.part === undefined && turn.joined === undefined) this.#observe(turn);

@@ -77,9 +77,9 @@ function wayOf(turn: Turn, services: TurnServices, call: TurnAsk): Way {
   if (operation?.isQuery === true) {
     // A wrapped query locks keys in any case, which may be the caller's own.
     const readFrom = operation.isWrapped === true ? undefined : call.options.readFrom;
-    return locksRead(turn, services, target, readFrom) ? "locked" : "read";
+    return locksRead(turn, target, readFrom) ? "locked" : "read";
   }
-  if (locksCall(turn, services, target, call.operation)) return "locked";
+  if (locksCall(turn, target, call.operation)) return "locked";
   return target.settings.autonomous && (!turn.isStateless || turn.part !== undefined)
     ? "autonomous"
     : "alone";

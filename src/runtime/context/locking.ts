@@ -3,18 +3,16 @@ import type { ReadFrom } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { RegisteredFunction } from "../registry/registry.ts";
 import { nothing } from "../turns/turn-failures.ts";
-import type { TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
 
 /** Whether a read of a function takes locks. If so, the turn is then a part of a transaction. */
 export function locksRead(
   turn: Turn,
-  services: TurnServices,
   { settings }: RegisteredFunction,
   readFrom: ReadFrom | undefined,
 ): boolean {
   if (settings.autonomous || readFrom === "primary" || readFrom === "any") return false;
-  return joins(turn, services);
+  return joins(turn);
 }
 
 /**
@@ -23,12 +21,11 @@ export function locksRead(
  */
 export function locksCall(
   turn: Turn,
-  services: TurnServices,
   { settings, isStateless, operations }: RegisteredFunction,
   operation: string,
 ): boolean {
   if (settings.autonomous) return false;
-  if (joins(turn, services)) return true;
+  if (joins(turn)) return true;
   // A handler without state is like a client, unless a fork has called it.
   if (turn.isStateless && !turn.isNested) return false;
   if (isStateless && operations.get(operation)?.isTransaction !== true) return false;
@@ -36,10 +33,10 @@ export function locksCall(
   throw turn.letPass(new LatticeError("unavailable", `${why}; ${nothing}, try again later`));
 }
 
-function joins(turn: Turn, { promote }: TurnServices): boolean {
+function joins(turn: Turn): boolean {
   if (turn.part !== undefined) return true;
   const { isQuery, isInternal } = turn.operation;
   if (isQuery || isInternal || turn.isStateless || turn.draft!.isFork) return false;
-  promote?.(turn);
-  return promote !== undefined;
+  turn.promote();
+  return true;
 }

@@ -23,7 +23,7 @@ export interface Transactor {
    * @throws LatticeError that the turn fails with
    */
   admits(turn: Turn, open: OpenEntity): boolean;
-  /** Makes a running handler the root of a transaction. It must not be a part of one, or run on a fork. */
+  /** Gives a running handler its part as a root. */
   promote(turn: Turn): void;
   /** Grants the locks on a key that can be granted, and wounds the holders that older ones wait for. */
   review(queue: EntityQueue): void;

@@ -6,7 +6,6 @@ import type { NodePlatform } from "../../platform/platform.ts";
 import { upkeepDefault, type Upkeep } from "../../state/draft.ts";
 import type { Calls, Moves, Store } from "./ports.ts";
 import type { Registry } from "../registry/registry.ts";
-import type { Turn } from "./turn.ts";
 
 export interface TurnServices {
   readonly registry: Registry;
@@ -19,8 +18,6 @@ export interface TurnServices {
   readonly settings: TurnSettings;
   /** Delays the moves of partitions while handlers run. It is absent if partitions never move. */
   readonly moves?: Moves;
-  /** Makes a running handler the root of a transaction. It is absent where there are none. */
-  readonly promote?: (turn: Turn) => void;
 }
 
 /** Encodes values as bytes and decodes them. */

@@ -59,6 +59,7 @@ export interface TurnWatcher {
   cancelled(turn: Turn): void;
   expired(turn: Turn): void;
   resume(turn: Turn, goOn: () => void): void;
+  promote(turn: Turn): void;
   /**
    * Creates the tracing span of a turn.
    * @param parent the caller's traceparent, or "" for none
@@ -369,6 +370,11 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   /** Calls `goOn`, which settles a promise that the handler awaits, when there is time for it. */
   resume(goOn: () => void): void {
     this.#watcher.resume(this, goOn);
+  }
+
+  /** Makes the running handler the root of a transaction. It must not be a part of one, or run on a fork. */
+  promote(): void {
+    this.#watcher.promote(this);
   }
 
   cancel(): void {

@@ -294,8 +294,9 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (!turn.isExclusive) this.#postpone(next, this.#now());
   }
 
-  /** Notes that a running handler has become a root, which has an earlier deadline and can be wounded. */
-  promoted(turn: Turn): void {
+  promote(turn: Turn): void {
+    this.#hooks.transactor!.promote(turn);
+    // A root has an earlier deadline, and can be wounded.
     const queue = this.queues.get(turn.queueName);
     if (queue?.running !== turn) return;
     this.#open.watch(turn, this.#now());
