@@ -1,0 +1,47 @@
+/** Functions that serve during a split take part in transactions whenever they have a majority. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { box, cart, openScripts, refuse, script, type Script } from "./scripts.ts";
+
+test("with a majority, a function that serves in a split commits with its calls, or not at all", async () => {
+  await using s = await openScripts();
+  const [a, b] = s.spreadOf("cart");
+  s.split(["node-1", "node-2"], ["node-3"]);
+  await s.advance(15_000);
+  const at = (key: string) => s.node("node-1").get("cart", key);
+  const add = (end?: Script) =>
+    at(a).run(
+      script(async (ctx) => {
+        ctx.state.count.add(1);
+        await Promise.all([ctx.get(cart, b).add(1), ctx.get(box, s.keys[1]).add(1)]);
+        end?.(ctx);
+      }),
+    );
+  await assert.rejects(add(refuse), { code: "failed_precondition" });
+  await add();
+  const other = s.node("node-1").get("box", s.keys[1]);
+  assert.deepEqual([await at(a).count(), await at(b).count(), await other.count()], [1, 1, 1]);
+});
+
+test("without a majority, it can read and send, but cannot call a handler", async () => {
+  await using s = await openScripts();
+  const [a, b] = s.spreadOf("cart");
+  await s.client.get("cart", b).add(5);
+  await s.settled();
+  s.split(...s.nodes.map(({ id }) => [id]));
+  await s.advance(15_000);
+  const run = (code: Script) =>
+    s.node("node-1").get("cart", a).with({ timeoutMs: 2_000 }).run(script(code));
+  await run(async (ctx) => {
+    ctx.state.count.add(await ctx.get(cart, b).count());
+    ctx.send(cart, b).add(1);
+  });
+  await assert.rejects(
+    run((ctx) => (ctx.state.count.add(100), ctx.get(cart, b).add(100))),
+    { code: "unavailable" },
+  );
+  s.heal();
+  await s.advance(15_000);
+  await s.settled();
+  assert.deepEqual(await Promise.all([a, b].map((key) => s.client.get("cart", key).count())), [5, 6]);
+});
