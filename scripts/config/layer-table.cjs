@@ -101,7 +101,7 @@ exports.layers = {
     libraries: ["es-module-lexer", "esbuild", "get-tsconfig"],
   },
   runtime: { imports: belowRuntime },
-  "runtime/context/call-id": { imports: ["platform/node"] },
+  "runtime/context": { imports: ["platform/node"] },
   /** Of the runtime only what `Runtime` and `Hooks` lead to; of each other, what `featureUses` says. */
   features: {
     imports: [
@@ -109,7 +109,7 @@ exports.layers = {
       ...["membership/member", "replication/replica", "ring/partition"],
       ...["runtime/feature", "runtime/hooks", "runtime/operations", "runtime/scheduler"],
       ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],
-      ...["runtime/context/call-id", "runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
+      ...["runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
       ...["runtime/clients/access", "runtime/clients/connected-client"],
       "runtime/clients/state-access",
       ...["runtime/outbox/record-failures", "runtime/partitions/memory-pressure-monitor"],

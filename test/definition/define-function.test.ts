@@ -21,6 +21,7 @@ test("a definition is frozen data with its options filled in", () => {
   assert.deepEqual(definition.settings, {
     acks: "all",
     strictAcks: false,
+    autonomous: false,
     whenSplit: "refuse",
     deadlineMs: 30_000,
     watchState: undefined,

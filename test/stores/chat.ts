@@ -50,17 +50,21 @@ export type Post = { line: string; delayMs?: number; lingerMs?: number; fails?: 
 const draft = defineFunction({
   state: { isPosted: crdt.register(false) },
   handlers: {
-    async post(ctx, { line, delayMs, lingerMs, fails }: Post) {
+    async post(ctx, { line, delayMs, fails }: Post) {
       if (delayMs) await ctx.sleep(delayMs);
       if (fails) ctx.fail("invalid_argument", "refused");
       await ctx.get(room, "a").say([line]);
-      if (lingerMs) await ctx.sleep(lingerMs);
     },
   },
 });
 
 const relay = defineFunction({
-  handlers: { post: (ctx, post: Post) => ctx.get(draft, post.line).post(post) },
+  handlers: {
+    async post(ctx, post: Post) {
+      await ctx.get(draft, post.line).post(post);
+      if (post.lingerMs) await ctx.sleep(post.lingerMs);
+    },
+  },
   queries: {
     all: (ctx) => ctx.get(room, "a").all(),
     newest: (ctx, cursor: string | undefined) => ctx.get(room, "a").newest(cursor),

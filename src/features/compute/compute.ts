@@ -34,18 +34,21 @@ export function compute(
   computation: TurnComputation,
 ): Promise<Value | undefined> {
   const origin = { turn, platform: services.platform, what: "ctx.compute" };
-  return new TurnPromise(origin, (resolve, reject) => {
-    perform(turn, services, computation).then(resolve, reject);
+  const abort = new AbortController();
+  const promise = new TurnPromise<Value | undefined>(origin, (resolve, reject) => {
+    perform(turn, services, computation, abort).then(resolve, reject);
   });
+  promise.stop = (error) => abort.abort(error);
+  return promise;
 }
 
 async function perform(
   turn: Turn,
   services: ComputeServices,
   { module, input, options }: TurnComputation,
+  abort: AbortController,
 ): Promise<Value | undefined> {
   turn.checkActive();
-  const abort = new AbortController();
   const forget = turn.onRevoke((reason) => {
     abort.abort(reason());
   });

@@ -38,8 +38,8 @@ const price = defineFunction({
     async soon(ctx, options: { timeoutMs: number }) {
       await ctx.compute(modules.url("double"), 1, options);
     },
-    forgetful(ctx) {
-      void ctx.compute(modules.url("double"), 1);
+    async impatient(ctx) {
+      await Promise.race([ctx.compute(modules.url("double"), 1), ctx.sleep(10)]);
     },
   },
   queries: { double: (ctx, n: number) => ctx.compute<number>(modules.url("double"), n) },
@@ -128,7 +128,7 @@ test("mistakes in asking for it are told before anything is run", async () => {
   assert.equal(runs.length, 0);
 });
 
-test("a computation ends with its own time, with its call's, and with its handler", async () => {
+test("a computation ends with its own time, with its call's, and when it loses a race", async () => {
   const stage = new TurnStage({ price });
   const runs = endless(stage);
   const late = stage.call("price/a soon", { timeoutMs: 50 });
@@ -144,9 +144,9 @@ test("a computation ends with its own time, with its call's, and with its handle
   const cancelled = stage.call("price/a add", "double");
   cancelled.turn.cancel();
   assert.equal(cancelled.end, "cancelled");
-  const forgotten = stage.call("price/a forgetful");
-  await stage.pass();
-  assert.equal(forgotten.end, "done");
+  const outrun = stage.call("price/a impatient");
+  await stage.time.settled(stage.ending(outrun));
+  assert.equal(outrun.end, "done");
   assert.equal(runs.length, 4);
   assert.ok(runs.every(({ signal }) => signal.aborted));
 });

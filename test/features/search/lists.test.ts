@@ -89,7 +89,7 @@ test("first asks each node for one match, and toArray reads all pages", async (t
   assert.ok(mock.callCount() > 2);
 });
 
-test("a first or toArray that fails unawaited in a handler is no unhandled rejection", async () => {
+test("a first or toArray that fails unawaited fails its handler, and is no unhandled rejection", async () => {
   const careless = defineFunction({
     handlers: {
       async search(ctx) {
@@ -101,7 +101,7 @@ test("a first or toArray that fails unawaited in a handler is no unhandled rejec
     },
   });
   await using cluster = await createTestCluster({ functions: { post, careless }, nodes: 1 });
-  assert.equal(await cluster.client.get("careless", "a").search(), 0);
+  await assert.rejects(cluster.client.get("careless", "a").search(), /await each call/);
   await cluster.advance(100);
 });
 

@@ -63,7 +63,6 @@ const post = defineFunction({
 const site = defineFunction({
   handlers: {
     callers: (ctx) => ctx.queryMany(post, ["p1"], "caller"),
-    forget: (ctx) => void ctx.queryMany(post, ["p2"], "picky"),
   },
   queries: {
     list: async (ctx, cursor: string | null) => (await ctx.find(post, {}).page({ cursor })).items,
@@ -356,16 +355,18 @@ test("a live page follows its results and its count, and rests while other keys 
   assert.deepEqual(resultsOf(await next()), [2, 1, 1]);
 });
 
-test("handlers that search each other and themselves see only committed state", async () => {
+test("handlers that search each other and themselves see the commits before theirs, and not their own", async () => {
   await using cluster = await clusterWith(2);
   const lists = keysTo(2).map((key) => cluster.client.get("post", key).setAndList(7));
-  for (const list of await Promise.all(lists)) assert.deepEqual(list, [0, 1]);
+  assert.deepEqual(await Promise.all(lists), [
+    [0, 1],
+    [14, 1],
+  ]);
 });
 
 test("functions without state and tasks search without a grant", async () => {
   const cluster = await guardedCluster();
   const client = await cluster.connect({ auth: '[{"may":["call","query"],"functions":"site"}]' });
-  await client.get("site", "a").forget();
   assert.deepEqual(await client.get("site", "a").summary(), [["p1", "p2"], 3, "p0"]);
   const caller = { type: "function", functionName: "site", key: "a", principal: "ann" };
   assert.deepEqual(await client.get("site", "a").callers(), [caller]);

@@ -59,6 +59,7 @@ const loose = defineFunction({
   whenSplit: "serve",
   state: { count: crdt.counter() },
   handlers: {},
+  queries: { count: (ctx) => ctx.state.count.value },
 });
 const audit = defineFunction({
   whenSplit: "serve",
@@ -165,9 +166,6 @@ test("mistakes change nothing, and say what to do", async () => {
   const mistakes = [
     [() => a.pay([1, "{s}b", "bob"]), /another tag .* "\{shop\}ann" .* or use ctx.send/],
     [() => bank.client.get("account", "ann").pay([1, "bob"]), /another tag/],
-    [() => a.before("{s}b"), /must be synchronous/],
-    [() => a.after("{s}b"), /must be synchronous/],
-    [() => a.loosen("{s}b"), /remove whenSplit: "serve" from loose/],
     [() => a.unsaved("{s}b"), /not written back/],
     [() => a.peek("{s}b"), /a query can only read/],
     [() => a.fill([64, 1]), /can have 64 keys/],
@@ -180,6 +178,14 @@ test("mistakes change nothing, and say what to do", async () => {
   assert.deepEqual(late, ["cancelled"]);
   assert.equal((await bank.client.total("account")).count, 0);
   await a.fill([63, 1]);
+});
+
+test("a handler may await before or after it joins a key, which may serve in a split", async () => {
+  await using bank = await open(1);
+  await Promise.all([bank.at("a").before("{s}b"), bank.at("c").after("{s}b")]);
+  await bank.at("a").loosen("{s}b");
+  assert.equal(await bank.at("b").balance(), 2);
+  assert.equal(await bank.client.get("loose", "{s}b").count(), 1);
 });
 
 test("never without a majority, even for a caller who would accept that", async () => {

@@ -73,21 +73,24 @@ test("a key may ask another to take the value that it has just freed", async () 
   assert.equal(await holder("x"), "bob");
 });
 
-test("a handler that does not await its claim commits nothing", async () => {
+test("a handler that does not await a claim that fails commits nothing", async () => {
   const { get } = await openSite();
   await get("ann").take("x");
   for (const ms of [0, 500])
-    await assert.rejects(get("bob").forgetful({ email: "x", ms }), /write await ctx.claim/);
+    await assert.rejects(get("bob").forgetful({ email: "x", ms }), /await each call/);
   assert.equal(await get("bob").email(), null);
 });
 
-test("a caught failure excuses only the claims that were awaited with it", async () => {
-  const { cluster, get } = await openSite();
-  await get("ann").take("x");
-  void outcomeOf(get("slow").slowly({ claims: [["name", "x"]], ms: 5_000 }));
-  await cluster.advance(500);
-  for (const when of ["before", "after"] as const)
-    await assert.rejects(get(when).fallBack(when), /write await ctx.claim/);
+test("a caught failure excuses no other claim that fails", async () => {
+  const { get } = await openSite();
+  await get("ann").slowly({
+    claims: [
+      ["email", "x"],
+      ["name", "x"],
+    ],
+    ms: 0,
+  });
+  await assert.rejects(get("bob").fallBack("before"), /await each call/);
   await get("bob").fallBack("together");
 });
 

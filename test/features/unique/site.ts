@@ -29,13 +29,12 @@ export const user = defineFunction({
       ctx.state.email.set(email);
       if (ms > 0) await ctx.sleep(ms);
     },
-    async fallBack(ctx, when: "before" | "together" | "after") {
+    async fallBack(ctx, when: "before" | "together") {
       const claimName = () => ctx.claim("name", "x");
       if (when === "before") void claimName();
       await outcomeOf(
         Promise.all([ctx.claim("email", "x"), ...(when === "together" ? [claimName()] : [])]),
       );
-      if (when === "after") void outcomeOf(claimName());
     },
     offer: (ctx, { to, email }: { to: string; email: string }): Promise<void> =>
       ctx.get(user, to).take(email),

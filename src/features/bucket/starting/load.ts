@@ -85,7 +85,7 @@ export async function loadInstant(load: Load): Promise<void> {
   const savedAt = clusterTimeOf(instant);
   const now = Math.ceil(Math.max(clock.wallNow(), savedAt));
   await extendReceipts(founding, now + receiptMs);
-  // A handler that was running runs again, so the records of its asks must outlast the break.
+  // Failed work may be retried at any time, so its records must outlast the break.
   if (now - savedAt > lastingMs / 2)
     await extendRecords(founding, (record) => isUnended(record, savedAt), savedAt, now + receiptMs);
   const keys = founding.replicas.reduce((sum, { entityCount }) => sum + entityCount, 0);
