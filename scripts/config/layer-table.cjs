@@ -210,7 +210,7 @@ exports.layers = {
       "transport",
       "transport/node",
       "runtime",
-      "runtime/context/call-id",
+      "runtime/context",
       "features",
       "features/bucket",
       "features/bucket/stores",
