@@ -37,7 +37,6 @@ export function bareRuntime(
       isPrimary: () => false,
       budget: { total: () => 0, lendTo: () => undefined },
     },
-    background: { end: () => undefined },
     outbox: { heapBytes: 0 },
     memory: { fullOwner: () => undefined, level: "ample" },
     use: (feature: Feature) => features.get(feature),

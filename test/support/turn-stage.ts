@@ -1,4 +1,7 @@
-/** Sets up turns over a `MemoryStore` on virtual time, with calls as short as tests need them. */
+/**
+ * Sets up turns over a `MemoryStore` on virtual time, with calls as short as tests need them. There is
+ * no cluster, and so no transaction: a handler with state can only make calls that take no lock.
+ */
 import { inspect } from "node:util";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import type { Functions } from "../../src/definition/function-definition.ts";
@@ -52,14 +55,13 @@ export class TurnStage {
   onAsk: (request: AskRequest) => Promise<Value | undefined>;
   /** In the order in which calls ended. */
   readonly ended: string[] = [];
-  readonly #asked = new WeakMap<AskRequest, SubmittedTurn>();
 
   constructor(
     functions: Functions,
     settings: Partial<TurnSettings> = {},
     more: Partial<Runtime> = {},
   ) {
-    this.onAsk = (request) => this.askHere(request);
+    this.onAsk = (request) => this.#askHere(request);
     const services: TurnServices = {
       registry: new Registry(functions),
       store: this.store,
@@ -135,9 +137,9 @@ export class TurnStage {
   }
 
   /** Answers an ask as a node would that leads every key. */
-  askHere(request: AskRequest): Promise<Value | undefined> {
+  #askHere(request: AskRequest): Promise<Value | undefined> {
     return new Promise((resolve, reject) => {
-      const turn = this.turns.submit({
+      this.turns.submit({
         ...ownTurn({
           address: new EntityAddress(request.functionName, request.key, 0),
           operation: request.operation,
@@ -151,7 +153,6 @@ export class TurnStage {
         }),
         metadata: { ...request.metadata, caller: "", number: 0, path: "", endsAt: 0 },
       });
-      this.#asked.set(request, turn);
     });
   }
 }
@@ -159,7 +160,8 @@ export class TurnStage {
 /** A call's own terms, and what is special about its attempt. */
 export type CallDetails = Partial<Omit<TurnRequest, "metadata"> & CallMetadata>;
 
-function warningsTo(lines: string[]): Logger {
+/** Returns a logger that keeps each warning with its fields, on one line. */
+export function warningsTo(lines: string[]): Logger {
   const ignore = (): void => undefined;
   const logger: Logger = {
     level: "warn",

@@ -53,13 +53,13 @@ test("the deadlines that a send misses in the queue of a key do not count", asyn
   await using s = await openScripts();
   const [a, b, c] = s.keys;
   // Each send fits its deadline, but not together with those ahead of it.
-  const keys = Array.from({ length: 24 }, (_, at) => `${b} ${at}`);
+  const keys = Array.from({ length: 16 }, (_, at) => `${b} ${at}`);
   const work = script(async (ctx) => {
     await ctx.get(box, `own ${ctx.key}`).add(1);
     await ctx.get(box, c).run(adding(0.4 * deadlineMs));
   });
   await s.run(a, (ctx) => keys.forEach((key) => ctx.send(box, key).run(work)));
-  await s.advance(30 * deadlineMs);
+  await s.advance(14 * deadlineMs);
   assert.deepEqual([s.failedSends(), await s.counts(c)], [[], [keys.length]]);
 });
 

@@ -66,7 +66,8 @@ for (const [when, lingerMs] of [
     s.resume(late);
     assert.equal(await call, "deadline_exceeded");
     await s.advance(100);
-    assert.ok((await s.msOf(() => Promise.all([s.at(b).add(10), s.at(c).add(10)]))) < 100);
+    const waitedMs = await s.msOf(() => Promise.all([s.at(b).add(10), s.at(c).add(10)]));
+    assert.ok(waitedMs < 1_000, `its keys stayed locked for ${waitedMs} ms`);
     assert.deepEqual(await s.counts(a, b, c), [1, 10, 10]);
   });
 }

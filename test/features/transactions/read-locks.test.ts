@@ -22,7 +22,7 @@ test("a nested query locks its key, unless readFrom opts out", async () => {
   for (const readFrom of [undefined, "linearizable", "primary", "any"] as const) {
     const reads: Script[] = [
       (ctx) => ctx.get(box, key).with({ readFrom }).count(),
-      (ctx) => ctx.queryMany(box, [key], "count", { readFrom }),
+      (ctx) => ctx.queryMany(box, [key], "count", undefined, { readFrom }),
     ];
     for (const read of reads) {
       const isBlocked = await blocksWriter(s, async (ctx) => [
@@ -105,7 +105,7 @@ test("handlers that search a function and then change it exclude each other, unl
 test("a writer that has not searched never waits for a search", async () => {
   await using s = await openScripts();
   const searching: Script = async (ctx) => {
-    await ctx.find(box, { where: { count: 1 } });
+    await ctx.find(box, { count: 1 });
     ctx.state.count.add(1);
     await s.outside(500);
   };

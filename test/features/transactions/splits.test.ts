@@ -30,8 +30,7 @@ test("without a majority, it can read and send, but cannot call a handler", asyn
   await s.settled();
   s.split(...s.nodes.map(({ id }) => [id]));
   await s.advance(15_000);
-  const run = (code: Script) =>
-    s.node("node-1").get("cart", a).with({ timeoutMs: 2_000 }).run(script(code));
+  const run = (code: Script) => s.node("node-1").get("cart", a).run(script(code));
   await run(async (ctx) => {
     ctx.state.count.add(await ctx.get(cart, b).count());
     ctx.send(cart, b).add(1);
@@ -43,5 +42,8 @@ test("without a majority, it can read and send, but cannot call a handler", asyn
   s.heal();
   await s.advance(15_000);
   await s.settled();
-  assert.deepEqual(await Promise.all([a, b].map((key) => s.client.get("cart", key).count())), [5, 6]);
+  assert.deepEqual(
+    await Promise.all([a, b].map((key) => s.client.get("cart", key).count())),
+    [5, 6],
+  );
 });

@@ -10,7 +10,15 @@ test("a handler waits for a call that it has not awaited, and commits with it", 
   assert.deepEqual(await s.counts(a, b), [1, 1]);
 });
 
-test("a handler fails if work that it began fails and nothing handles that", async () => {
+test("a handler fails if work that it began fails and nothing handles that", async (t) => {
+  // The process outlives unhandled rejections, as under `latticework start`.
+  const listeners = process.listeners("unhandledRejection");
+  process.removeAllListeners("unhandledRejection").on("unhandledRejection", () => undefined);
+  t.after(async () => {
+    await new Promise((resolve) => setImmediate(resolve));
+    process.removeAllListeners("unhandledRejection");
+    for (const listener of listeners) process.on("unhandledRejection", listener);
+  });
   await using s = await openScripts();
   const [a, b, c] = s.keys;
   const failing: Script = (ctx) => ctx.get(box, b).run(adding(50, refuse));
@@ -36,7 +44,11 @@ test("a race handles its losers", async () => {
   await using s = await openScripts();
   const [a, b, c] = s.keys;
   const races: [string, (ctx: Parameters<Script>[0]) => Promise<unknown>[], number[]][] = [
-    ["a call loses to a sleep", (ctx) => [ctx.get(box, b).run(adding(900)), ctx.sleep(100)], [0, 0]],
+    [
+      "a call loses to a sleep",
+      (ctx) => [ctx.get(box, b).run(adding(900)), ctx.sleep(100)],
+      [0, 0],
+    ],
     ["a sleep loses to a call", (ctx) => [ctx.get(box, b).add(1), ctx.sleep(900)], [1, 0]],
     [
       "a call that refuses loses to another",

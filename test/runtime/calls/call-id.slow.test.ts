@@ -90,17 +90,17 @@ test("periods of a timer, calls of one handler, and keys under one idempotency k
   for (const key of ["a", "b"])
     await client.get("target", key).with({ idempotencyKey: "one" }).charge();
   await client.get("front", "f").sendStateless();
+  await client.get("front", "f").askStateless();
   await client.get("target", "a").often();
   await cluster.advance(3_700);
-  assert.equal(new Set(ids.filter((id) => id !== undefined)).size, 8);
+  assert.equal(new Set(ids.filter((id) => id !== undefined)).size, 9);
 });
 
 test("a call whose second run could not be recognized has no id", async () => {
   await using cluster = await createTestCluster({ functions });
   ids = [];
   await cluster.client.get("stateless", "a").charge();
-  await cluster.client.get("front", "f").askStateless();
   const unprotected = await cluster.connect({ protection: false });
   await unprotected.get("target", "a").charge();
-  assert.deepEqual(ids, [undefined, undefined, undefined]);
+  assert.deepEqual(ids, [undefined, undefined]);
 });

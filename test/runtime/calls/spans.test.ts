@@ -107,14 +107,13 @@ async function tree(count: number): Promise<string[]> {
 test("a call is one trace over client, route, turn, copies and what the handler does", async () => {
   const { traceId } = await client.get("cart", far).add();
   const turn = "client cart.add > client forward > server cart.add";
-  assert.deepEqual(await tree(7), [
+  assert.deepEqual(await tree(6), [
     "client cart.add",
     "client cart.add > client forward",
     turn,
     `${turn} > internal copies`,
     `${turn} > internal priced`,
     `${turn} > server stock.take`,
-    `${turn} > server stock.take > internal copies`,
   ]);
   const [span] = exporter.getFinishedSpans();
   assert.equal(span!.spanContext().traceId, traceId, "what ctx.trace tells");

@@ -35,18 +35,31 @@ const teller = defineFunction({
       await ctx.get(account, "ann").deposit(1);
       await ctx.sleep(5_000);
     },
+    async payAndFail(ctx) {
+      await ctx.get(account, "ann").deposit(1);
+      for (let id = 0; id <= timersMax; id++)
+        ctx.schedule("payAndHang", { inMs: 60_000, id: String(id) });
+    },
+  },
+});
+const courier = defineFunction({
+  deadlineMs: 1_000,
+  handlers: {
+    async payAndHang(ctx) {
+      await ctx.get(account, "ann").deposit(1);
+      await ctx.sleep(5_000);
+    },
     async lookAndHang(ctx) {
       await ctx.get(account, "ann").cents();
       await ctx.sleep(5_000);
     },
-    async payAndFail(ctx) {
+    async payTwice(ctx) {
       await ctx.get(account, "ann").deposit(1);
-      for (let id = 0; id <= timersMax; id++)
-        ctx.schedule("lookAndHang", { inMs: 60_000, id: String(id) });
+      await ctx.get(strict, "s").with({ timeoutMs: 100 }).deposit(1);
     },
   },
 });
-const functions = { account, strict, teller };
+const functions = { account, strict, teller, courier };
 
 async function started() {
   const cluster = await SimulatedCluster.create({ functions, seed: 1, hasDisks: true });
@@ -92,12 +105,23 @@ for (const caller of ["a client", "a node"]) {
   });
 }
 
-test("a handler that is cut short does not deny the handlers that it has called", async () => {
+test("a handler with state that is cut short or fails has had no effect, and says so", async () => {
+  const { cluster, client, cents, errorOf } = await started();
+  const connecting = cluster.connect<typeof functions>(["a"], { protection: false });
+  for (const caller of [client, await cluster.time.settled(connecting)]) {
+    for (const handler of ["payAndHang", "payAndFail"] as const) {
+      const error = await errorOf(caller.get("teller", "t")[handler]());
+      assert.deepEqual([error.indeterminate, await cents()], [false, 0]);
+    }
+  }
+});
+
+test("a handler without state that is cut short does not deny the handlers that it has called", async () => {
   const { client, cents, errorOf } = await started();
-  const harmless = await errorOf(client.get("teller", "t").lookAndHang());
+  const harmless = await errorOf(client.get("courier", "c").lookAndHang());
   assert.match(harmless.message, /nothing took effect/);
   assert.equal(harmless.indeterminate, false);
-  assertAdmits(await errorOf(client.get("teller", "t").payAndHang()));
+  assertAdmits(await errorOf(client.get("courier", "c").payAndHang()));
   assert.equal(await cents(), 1);
 });
 
@@ -105,7 +129,7 @@ test("an unprotected call is not repeated once a part of it has taken effect", a
   const { cluster, cents, errorOf } = await started();
   const connecting = cluster.connect<typeof functions>(["a"], { protection: false });
   const client = await cluster.time.settled(connecting);
-  assertAdmits(await errorOf(client.get("teller", "t").payAndFail()));
+  assertAdmits(await errorOf(client.get("courier", "c").payTwice()));
   assert.equal(await cents(), 1);
 });
 

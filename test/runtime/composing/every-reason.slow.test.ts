@@ -3,8 +3,8 @@
  *
  * The rows of the table are below. Its columns are in `support/beginnings.ts`: a client's call, a send,
  * an event, a timer, `onExpire`, `whileConnected`, a task's call, `onEnd`, `each`, a webhook and a
- * source, each with and without the time and a random id in the input. In every cell, six handlers
- * (`support/functions.ts`) share a busy key, and the reason finds them at three different places.
+ * source, each with and without the time and a random id in the input. In every cell, the reason finds
+ * six handlers (`support/functions.ts`) at three different places. Four of them share a busy key.
  */
 import { test } from "node:test";
 import { testRow } from "./support/row.ts";

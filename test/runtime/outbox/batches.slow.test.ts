@@ -158,7 +158,7 @@ for (const fault of ["the sender crashes", "the sender is cut off"]) {
   });
 }
 
-test("a call to a function without state does not linger, so a later crash does not repeat it", async () => {
+test("a call to a function without state that lingers does not run again when the sender crashes", async () => {
   await using s = await open();
   await linger(s);
   const printed: number[] = [];

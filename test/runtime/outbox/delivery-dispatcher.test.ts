@@ -88,7 +88,6 @@ function stage(entity: Entity) {
       },
     },
     registry: new Registry({ shop }, true),
-    moves: { ended: () => undefined },
     format: { current: 9 },
     addresses: new AddressCache(64),
     caller: {

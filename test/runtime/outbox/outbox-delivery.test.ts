@@ -29,8 +29,7 @@ const partition = 3;
 
 function entry(number: number, key = "main"): OutboxEntry {
   const input = new Uint8Array(0);
-  const functionName = key === "urgent" ? "stateless" : "shop";
-  return { writer: 7, number, functionName, key, operation: "sell", input, hybridTime: 1 };
+  return { writer: 7, number, functionName: "shop", key, operation: "sell", input, hybridTime: 1 };
 }
 
 /** A store of failed sends that never has to drop one. */
@@ -79,9 +78,7 @@ class Stage {
         of: (name: string, key: string) => new EntityAddress(name, key, 0),
         ofName: () => undefined,
       },
-      registry: { has: () => true, isStateless: (name: string) => name === "stateless" },
       partitions: { replica: () => replica },
-      moves: { ended: () => undefined },
       turns: { runInternal: this.#commit },
       events: {
         tell: ({ call, code }: { call: string; code: string }) =>
@@ -241,7 +238,7 @@ test("a handler removes no call of another term, and none that was refused", asy
 
 const urgencies: Record<string, { more: OutboxEntry[]; end?: End }> = {
   "a refusal": { more: [entry(2)], end: new LatticeError("handler_error", "no") },
-  "a call that may not linger": { more: [entry(2, "urgent")] },
+  "a call that may not linger": { more: [{ ...entry(2), wasParked: true }] },
   "a filling outbox": {
     more: Array.from({ length: lingeringMax.count }, (_, at) => entry(at + 2)),
   },

@@ -1,4 +1,4 @@
-/** Calls from inside turns: what they carry, whom they wait for, and what their failures become. */
+/** Calls from inside turns that take no lock: what they carry, and what their failures become. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -9,15 +9,13 @@ import { LatticeError, type ErrorCode } from "../../../src/model/error.ts";
 import { TurnStage, type CallDetails } from "../../support/turn-stage.ts";
 
 const store = defineFunction({
+  autonomous: true,
   state: { sold: crdt.counter() },
   handlers: {
     async sell(ctx, by: number) {
       await ctx.sleep(10);
       ctx.state.sold.add(by);
       return ctx.state.sold.value;
-    },
-    async hold(ctx, ms: number) {
-      await ctx.sleep(ms);
     },
   },
   queries: { total: (ctx) => ctx.state.sold.value },
@@ -29,15 +27,9 @@ const shop = defineFunction({
       ctx.state.asked.add(1);
       return await ctx.get(store, key).sell(1);
     },
+    read: (ctx, key: string) => ctx.get(store, key).total(),
     async askSoon(ctx, key: string) {
       return await ctx.get(store, key).with({ timeoutMs: 50 }).sell(1);
-    },
-    askAndForget(ctx, key: string) {
-      void ctx.get(store, key).sell(1);
-    },
-    async sleepThenAsk(ctx, key: string) {
-      await ctx.sleep(50);
-      return await ctx.get(store, key).sell(1);
     },
     async catching(ctx, key: string) {
       try {
@@ -76,15 +68,11 @@ const shop = defineFunction({
 const stranger = defineFunction({ handlers: { run: () => 1 } });
 const functions = { store, shop };
 
-const nested = (ageTime: number, chain: string[], ageId = "x"): CallDetails => ({
-  ageTime,
-  ageId,
-  chain,
-});
+const nested = (ageTime: number, chain: string[]): CallDetails => ({ ageTime, ageId: "x", chain });
 
 test("an ask carries its chain, age, protection and the time that is left", async () => {
   const s = new TurnStage(functions);
-  const call = s.call("shop/a ask", "b", {
+  const call = s.call("shop/a read", "b", {
     caller: "c",
     number: 4,
     path: "3",
@@ -92,7 +80,7 @@ test("an ask carries its chain, age, protection and the time that is left", asyn
     endsAt: 9,
   });
   await s.pass(20);
-  assert.equal(call.end, "1");
+  assert.equal(call.end, "0");
   const [ask] = s.asks;
   assert.ok(ask !== undefined);
   assert.deepEqual(ask.metadata.chain, ["shop/a"]);
@@ -133,63 +121,6 @@ test("a chain that reaches an entity that it holds is refused at once, here and 
   assert.equal(s.asks.length, 0);
 });
 
-test("nested calls wait behind a turn that asks, in order of arrival, whatever their age", async () => {
-  const s = new TurnStage(functions);
-  s.call("shop/a sleepThenAsk", "b", nested(10, [], "root"));
-  const calls = [11, 9, 12].map((age) => s.call("shop/a ask", "c", nested(age, [`shop/${age}`])));
-  await s.pass(200);
-  assert.deepEqual(
-    calls.map(({ end }) => end),
-    ["1", "2", "3"],
-  );
-});
-
-test("two turns that ask each other do not wait for ever: the younger one gives way", async () => {
-  const pair = defineFunction({
-    state: { n: crdt.counter() },
-    handlers: {
-      async meet(ctx, other: string): Promise<void> {
-        await ctx.sleep(5);
-        if (other !== "") await ctx.get(pair, other).meet("");
-        ctx.state.n.add(1);
-      },
-    },
-  });
-  const s = new TurnStage({ pair });
-  const older = s.call("pair/a meet", "b", nested(1, [], "old"));
-  const younger = s.call("pair/b meet", "a", nested(2, [], "new"));
-  await s.pass(100);
-  assert.deepEqual([older.end, younger.end], ["done", "aborted"]);
-});
-
-test("what waits for each other can never be a ring, whatever the ages", async () => {
-  const ring = defineFunction({
-    state: { n: crdt.counter() },
-    handlers: {
-      async visit(ctx, path: string[]): Promise<void> {
-        await ctx.sleep(path.length % 3);
-        const [next, ...rest] = path;
-        if (next !== undefined) await ctx.get(ring, next).visit(rest);
-        ctx.state.n.add(1);
-      },
-    },
-  });
-  const path = fc.uniqueArray(fc.constantFrom("a", "b", "c", "d"), { minLength: 1 });
-  await fc.assert(
-    fc.asyncProperty(fc.array(path, { minLength: 2, maxLength: 6 }), async (paths) => {
-      const s = new TurnStage({ ring });
-      const calls = paths.map(([first = "a", ...rest], index) =>
-        s.call(`ring/${first} visit`, rest, nested(1 + index, [], String(index))),
-      );
-      // Far below any deadline.
-      await s.pass(1_000);
-      for (const call of calls) assert.match(call.end, /^(done|aborted)$/);
-      assert.equal(calls[0]?.end, "done");
-    }),
-    { numRuns: 40 },
-  );
-});
-
 test("ages are a total order over root calls", () => {
   const age = fc.record({ ageTime: fc.nat(3), ageId: fc.constantFrom("a", "b", "c") });
   fc.assert(
@@ -220,13 +151,6 @@ test("a failed ask that may be tried again fails the turn alike, any other as ha
     assert.equal(caught.end, code === "aborted" ? code : `"${code}"`);
     assert.equal(s.call("shop/a total").end, "0");
   }
-});
-
-test("an ask that nobody waits for can fail without harm", async () => {
-  const s = new TurnStage(functions);
-  s.onAsk = () => Promise.reject(new LatticeError("unavailable", "inner"));
-  assert.equal(s.call("shop/a askAndForget", "b").end, "done");
-  await s.pass();
 });
 
 test("an ask ends with the turn that was cut off", async () => {

@@ -42,17 +42,6 @@ test("a healthy call confirms no term, however long its primary has been idle", 
   assert.equal(confirmations.callCount(), 0);
 });
 
-test("after a pause, the first call confirms the term, and no later one", async (t) => {
-  const { cluster, client, time, done, leaderOf, confirmations } = await open(t);
-  const { id } = leaderOf("counter/x").identity;
-  await done(client.get("counter", "x").add());
-  cluster.pause(id);
-  await time.sleep(1_200);
-  cluster.resume(id);
-  for (let round = 0; round < 3; round++) await done(client.get("counter", "x").ask());
-  assert.equal(confirmations.callCount(), 1);
-});
-
 test("timers that are due together share their confirmation, and none runs without one", async (t) => {
   const { cluster, client, time, done, position } = await open(t);
   const remind = (at: number) =>

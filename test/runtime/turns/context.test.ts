@@ -1,8 +1,14 @@
 /** What `ctx` tells of its call, and what becomes of the failures of its promises. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction, type HandlerContext } from "../../../src/entry/main.ts";
-import { TurnStage } from "../../support/turn-stage.ts";
+import {
+  crdt,
+  defineFunction,
+  type HandlerContext,
+  type LatticeError,
+} from "../../../src/entry/main.ts";
+import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { warningsTo } from "../../support/turn-stage.ts";
 
 const state = { count: crdt.counter() };
 type Context = HandlerContext<typeof state>;
@@ -19,10 +25,25 @@ const stock = defineFunction({
 /** How a call of this handler ends, and what is logged. */
 async function outcomeOf(run: (ctx: Context) => unknown) {
   const order = defineFunction({ state, deadlineMs: 1_000, handlers: { run } });
-  const stage = new TurnStage({ stock, order });
-  const call = stage.call("order/1 run");
-  for (const ms of [0, 10, 10, 2_000, 10]) await stage.pass(ms);
-  return { end: call.end, warnings: stage.warnings };
+  const functions = { stock, order };
+  const warnings: string[] = [];
+  const logger = () => warningsTo(warnings);
+  const cluster = await SimulatedCluster.create({ functions, seed: 1, partitionCount: 2, logger });
+  const { time } = cluster;
+  cluster.start("a", { join: [] });
+  await time.sleep(100);
+  const client = await time.settled(cluster.connect<typeof functions>(["a"]));
+  const ending = client
+    .get("order", "1")
+    .run()
+    .then(
+      () => "done",
+      (error: unknown) => (error as LatticeError).code,
+    );
+  const end = await time.settled(ending);
+  await time.sleep(2_000);
+  cluster.crash("a");
+  return { end, warnings };
 }
 
 const forgotten: Record<string, readonly [(ctx: Context) => unknown, RegExp]> = {
@@ -42,18 +63,23 @@ const forgotten: Record<string, readonly [(ctx: Context) => unknown, RegExp]> = 
     (ctx) => void (ctx.get(stock, "tea").add as (input: unknown) => unknown)(new Date(0)),
     /Date is not a value/,
   ],
-  "a sleep": [(ctx) => void ctx.sleep(100), /ctx.sleep/],
   "a computation": [(ctx) => void ctx.compute("no URL"), /ctx.compute/],
 };
 
 for (const [name, [run, message]] of Object.entries(forgotten)) {
-  test(`the failure of ${name} is logged if the handler does not await it`, async () => {
+  test(`the failure of ${name} is logged, and fails a handler that does not await it`, async () => {
     const { end, warnings } = await outcomeOf(run);
-    assert.deepEqual([end, warnings.length], ["done", 1]);
+    assert.deepEqual([end, warnings.length], ["invalid_argument", 1]);
     assert.match(warnings[0]!, /did not await it/);
     assert.match(warnings[0]!, message);
   });
 }
+
+test("a sleep that the handler does not await is logged", async () => {
+  const { end, warnings } = await outcomeOf((ctx) => void ctx.sleep(100));
+  assert.deepEqual([end, warnings.length], ["done", 1]);
+  assert.match(warnings[0]!, /ctx.sleep.*did not await it/);
+});
 
 test("nothing is logged of failures that are handled, however late, nor of calls that succeed", async () => {
   const handled = await outcomeOf(async (ctx) => {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
-import { idempotencyKeyMs, lastingMs, untoldSendMs } from "../../../src/runtime/turns/retention.ts";
+import { idempotencyKeyMs, untoldSendMs } from "../../../src/runtime/turns/retention.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { TurnStage, type CallDetails } from "../../support/turn-stage.ts";
 
@@ -178,7 +178,6 @@ test("results are kept until the end of their call, and of those that may be mad
   assert.equal(until({ caller: "order-7", number: 0 }), 1_000 + idempotencyKeyMs);
   const send = { caller: "@7:shop/main", number: 2_048, received: 2_048 };
   assert.equal(until({ ...send, outbox: true }), 1_000 + untoldSendMs);
-  assert.equal(until({ ...send, path: "1", received: 1 }), 1_000 + lastingMs);
 });
 
 test("every answer waits for its copies: results, refusals, retries and queries", () => {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
+import { createTestCluster } from "../../../src/entry/testing.ts";
 import { chainFrom, entityOf, isHeld } from "../../../src/runtime/turns/call-chain.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 
@@ -148,13 +149,11 @@ test("calls through it wait in line like root calls: nobody can wait for it", as
 });
 
 test("a chain that comes back through it to what is held is refused, not waited for", async () => {
-  const stage = new TurnStage(functions);
-  const circle = stage.call("stock/a check", "a");
-  const line = stage.call("stock/b check", "c");
-  await stage.pass(20);
-  assert.ok(circle.outcome?.type === "failed");
-  assert.match(circle.outcome.error.message, /stock\/a is already held by this chain of calls/);
-  assert.equal(line.end, '"desk/d"');
+  await using cluster = await createTestCluster({ functions, partitions: 4 });
+  await assert.rejects(cluster.client.get("stock", "a").check("a"), {
+    message: /stock\/a is already held by this chain of calls/,
+  });
+  assert.equal(await cluster.client.get("stock", "b").check("c"), "desk/d");
 });
 
 test("functions without state that ask each other for ever are stopped by their depth", async () => {

@@ -4,6 +4,8 @@
  *   worker ──get──▶ account
  *          ──get──▶ shop, which is busy ──get──▶ ledger
  *          ──send─▶ receipt, which commits with the worker
+ *
+ * Each order has a ledger of its own. The holder of a shop could otherwise wait for a lock, and run again.
  */
 import {
   crdt,
@@ -85,7 +87,7 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
     queries,
     handlers: {
       async sell(ctx, effect: Effect) {
-        await ctx.get(ledger, ctx.key).note(effect);
+        await ctx.get(ledger, effect.key).note(effect);
         ctx.state.effects.push(effect);
       },
     },
@@ -106,7 +108,7 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
     handlers: {
       touch: () => undefined,
       async cross(ctx): Promise<void> {
-        // A call gets its age no later than with its first nested call.
+        // A call gets its age no later than with its first nested call, whose lock the sleeps release.
         await ctx.get(left, ctx.key).touch();
         while (!orders.isReleased) await ctx.sleep(pollMs);
         await ctx.sleep(2 * pollMs);

@@ -4,10 +4,10 @@
 export const places = ["within the charge", "between the calls", "after the calls"] as const;
 export type Place = (typeof places)[number];
 
-/** The work of one handler. Its key names a worker, an account and a receipt. */
+/** The work of one handler. Its key names a worker, an account, a ledger and a receipt. */
 export interface Order {
   readonly key: string;
-  /** The key of the shop that all orders of the cell keep busy. */
+  /** The key of the shop that the orders of the cell keep busy. One that is held up with its lock has its own. */
   readonly shop: string;
   /** Whether the handler passes `ctx.now()` and `ctx.random()` to the keys that it calls. */
   readonly isStamped: boolean;

@@ -54,7 +54,7 @@ export async function testRow(
       const caller = callers[index]!;
       if (caller.status === "rejected") throw caller.reason;
       for (const order of cell.orders) await checkEffects(stage, order);
-      for (const order of cell.orders) checkRuns(reason, order);
+      for (const order of cell.orders) checkRuns(runsOf(reason, cell), order);
     });
   }
 }
@@ -65,7 +65,14 @@ function cellsOf(stage: Stage, columns: readonly BeginningName[]): Cell[] {
       const prefix = `${column}-${isStamped ? "stamped" : "plain"}-`;
       const orders = Array.from({ length: ordersPerPlace * places.length }, (_, index): Order => {
         const key = keyOnPrimary(stage, `${prefix}${index}-`);
-        return { key, shop: prefix, isStamped, place: places[index % places.length]!, runs: [] };
+        const place = places[index % places.length]!;
+        return {
+          key,
+          shop: place === "after the calls" ? key : prefix,
+          isStamped,
+          place,
+          runs: [],
+        };
       });
       for (const order of orders) stage.orders.byKey.set(order.key, order);
       const name = isStamped ? `${beginning}, with the time and a random id` : beginning;
@@ -89,7 +96,7 @@ async function checkEffects({ cluster }: Stage, { key, shop, place }: Order): Pr
   const stamps = {
     account: await stampsOf("account", key),
     shop: await stampsOf("shop", shop),
-    ledger: await stampsOf("ledger", shop),
+    ledger: await stampsOf("ledger", key),
     receipt: await stampsOf("receipt", key),
   };
   const once = [stamps.account[0]];
@@ -100,10 +107,15 @@ async function checkEffects({ cluster }: Stage, { key, shop, place }: Order): Pr
   );
 }
 
-function checkRuns(reason: Reason, { key, place, runs, runCountAtPlace }: Order): void {
+/** An `onExpire` is older than all other calls, so it never gives way in a circle. */
+function runsOf({ runs, hasCircles }: Reason, { beginning }: Cell): Reason["runs"] {
+  return hasCircles === true && beginning === "onExpire" ? "once" : runs;
+}
+
+function checkRuns(wanted: Reason["runs"], { key, place, runs, runCountAtPlace }: Order): void {
   const seen = `${key}, held up ${place}, ran in the versions ${runs.join(", ")}`;
   assert.equal(runCountAtPlace, 1, `it did not reach its place in its first run: ${seen}`);
-  if (reason.runs === "once") assert.equal(runs.length, 1, `it ran again: ${seen}`);
+  if (wanted === "once") assert.equal(runs.length, 1, `it ran again: ${seen}`);
   else assert.ok(runs.length > 1, `it did not run again: ${seen}`);
-  if (reason.runs === "again, in version 2") assert.deepEqual([runs[0], runs.at(-1)], [1, 2], seen);
+  if (wanted === "again, in version 2") assert.deepEqual([runs[0], runs.at(-1)], [1, 2], seen);
 }
