@@ -1,7 +1,17 @@
 /** Sends run as transactions, and those that never end in time are given up. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { adding, box, deadlineMs, openScripts, refuse, relay, script } from "./scripts.ts";
+import {
+  box,
+  codeOf,
+  deadlineMs,
+  openScripts,
+  patient,
+  refuse,
+  relay,
+  script,
+  type Script,
+} from "./scripts.ts";
 
 for (const [whose, node] of [
   ["the sender's", "node-1"],
@@ -28,52 +38,71 @@ test("a sent handler without state that refuses has no effect, and is kept as fa
   assert.deepEqual([await s.counts("b"), s.failedSends().length], [[0], 1]);
 });
 
-test("a send that misses five deadlines while it holds another key becomes failed work", async () => {
+test("work that misses five deadlines while it holds another key becomes failed work", async () => {
   await using s = await openScripts();
-  const [a, b, c] = s.keys;
-  const runCounts = { holding: 0, alone: 0 };
-  const tooSlow = (name: keyof typeof runCounts) =>
-    script(async (ctx) => {
-      runCounts[name] += 1;
-      if (name === "holding") await ctx.get(box, c).add(1);
-      await ctx.sleep(2 * deadlineMs);
-    });
-  await s.run(a, (ctx) => ctx.send(box, b).run(tooSlow("holding")));
-  await s.run(a, (ctx) => ctx.send(box, "alone").run(tooSlow("alone")));
+  const [a, b] = s.keys;
+  const runs: string[] = [];
+  const sleep: Script = (ctx) => ctx.sleep(2 * deadlineMs);
+  const holding: Script = async (ctx) => [
+    await ctx.get(box, `for ${ctx.key}`).add(1),
+    await sleep(ctx),
+  ];
+  const counted = (code: Script) => script((ctx) => (runs.push(ctx.key), code(ctx)));
+  await s.run(a, (ctx) => {
+    ctx.send(box, "send").run(counted(holding));
+    ctx.send(relay, "stateless").run(counted(holding));
+    ctx.send(box, "callee").run(counted((own) => own.get(box, b).run(script(sleep))));
+    ctx.send(box, "alone").run(counted(sleep));
+  });
+  await s.run("timer", (ctx) => void ctx.schedule("run", { inMs: 10 }, counted(holding)));
   await s.advance(9 * deadlineMs);
-  const [failed, ...others] = s.failedSends();
-  assert.deepEqual([failed?.target, others], [`box/${b}`, []]);
-  assert.match(failed!.message, /nothing took effect: move the work into a task/);
-  assert.equal(runCounts.holding, 5);
-  assert.ok(runCounts.alone > 5);
-  assert.deepEqual(await s.counts(c), [0]);
+  const failed = s.failedSends();
+  assert.deepEqual(failed.map(({ target }) => target).sort(), [
+    "box/callee",
+    "box/send",
+    "box/timer",
+    "relay/stateless",
+  ]);
+  for (const { target, message } of failed) {
+    assert.match(message, /nothing took effect: move the work into a task/);
+    assert.equal(runs.filter((key) => target.endsWith(key)).length, 5, target);
+  }
+  assert.ok(runs.filter((key) => key === "alone").length > 5);
+  assert.deepEqual(await s.counts("for send", "for stateless", "for timer"), [0, 0, 0]);
 });
 
 test("the deadlines that a send misses in the queue of a key do not count", async () => {
   await using s = await openScripts();
   const [a, b, c] = s.keys;
-  // Each send fits its deadline, but not together with those ahead of it.
-  const keys = Array.from({ length: 16 }, (_, at) => `${b} ${at}`);
+  const hold = script(
+    async (ctx) => [await ctx.get(box, c).add(1), await ctx.sleep(8 * deadlineMs)][0],
+  );
+  let runCount = 0;
   const work = script(async (ctx) => {
-    await ctx.get(box, `own ${ctx.key}`).add(1);
-    await ctx.get(box, c).run(adding(0.4 * deadlineMs));
+    runCount += 1;
+    await ctx.get(box, b).add(1);
+    await ctx.get(box, c).add(1);
   });
-  await s.run(a, (ctx) => keys.forEach((key) => ctx.send(box, key).run(work)));
-  await s.advance(14 * deadlineMs);
-  assert.deepEqual([s.failedSends(), await s.counts(c)], [[], [keys.length]]);
+  await s.run(a, (ctx) => ctx.send(patient, "holder").run(hold));
+  await s.advance(100);
+  await s.run(a, (ctx) => ctx.send(box, a).run(work));
+  await s.advance(10 * deadlineMs);
+  assert.ok(runCount > 5);
+  assert.deepEqual([s.failedSends(), await s.counts(b, c)], [[], [1, 2]]);
 });
 
 test("the deadlines that a send misses during an outage do not count", async () => {
   await using s = await openScripts({ replicas: 1, dataDir: true });
-  const [a, , c] = s.keys;
+  const [a, b, c] = s.keys;
   const work = script(async (ctx) => {
-    await ctx.get(box, `{${a}} own`).add(1);
-    await ctx.get(box, c).add(1);
+    await ctx.get(box, b).add(1);
+    const tryOnce = () => ctx.get(box, c).with({ timeoutMs: 500 }).add(1).catch(codeOf);
+    while ((await tryOnce()) !== undefined) await ctx.sleep(1_000);
   });
   s.crash("node-3");
   await s.run(a, (ctx) => ctx.send(box, a).run(work));
-  await s.advance(12 * deadlineMs);
+  await s.advance(8 * deadlineMs);
   await s.restart("node-3");
   await s.advance(3 * deadlineMs);
-  assert.deepEqual([s.failedSends(), await s.counts(c)], [[], [1]]);
+  assert.deepEqual([s.failedSends(), await s.counts(b, c)], [[], [1, 1]]);
 });

@@ -37,7 +37,8 @@ export const box = define({
 export const tally = define({ autonomous: true, state, handlers, queries });
 export const cart = define({ whenSplit: "serve", state, handlers, queries });
 export const relay = define({ handlers: { run } });
-export const functions = { box, tally, cart, relay };
+export const patient = define({ deadlineMs: 10 * deadlineMs, state, handlers });
+export const functions = { box, tally, cart, relay, patient };
 
 export const refuse = (ctx: Context): never => ctx.fail("failed_precondition", "no", { pin: 4711 });
 export const codeOf = (error: unknown): string => (error as LatticeError).code;
@@ -50,7 +51,7 @@ export const adding = (sleepMs = 0, end?: Script): number =>
     return end?.(ctx);
   });
 
-/** Starts three nodes. */
+/** Starts a cluster, of three nodes unless the options say otherwise. */
 export async function openScripts(options: Omit<TestClusterOptions<never>, "functions"> = {}) {
   const cluster = await createTestCluster({ functions, partitions: 8, ...options });
   const names = Array.from({ length: 99 }, (_, at) => `k${at}`);

@@ -47,3 +47,21 @@ test("without a majority, it can read and send, but cannot call a handler", asyn
     [5, 6],
   );
 });
+
+test("a handler with a majority reads a key that has none, unless it is wrapped in transaction", async () => {
+  await using s = await openScripts({ nodes: 5 });
+  const near = ["node-1", "node-2", "node-3"];
+  const keyWith = (name: "box" | "cart", nearCount: number) =>
+    Array.from({ length: 99 }, (_, at) => `k${at}`).find(
+      (key) => s.ownersOf(name, key).filter((id) => near.includes(id)).length === nearCount,
+    )!;
+  const [root, price] = [keyWith("box", 2), keyWith("cart", 1)];
+  await s.client.get("cart", price).add(5);
+  await s.settled();
+  s.split(near, ["node-4", "node-5"]);
+  await s.advance(15_000);
+  const read = script((ctx) => ctx.get(cart, price).count());
+  const reader = s.node("node-1").get("box", root);
+  assert.equal(await reader.run(read), 5);
+  await assert.rejects(reader.wrapped(read), { code: "unavailable" });
+});
