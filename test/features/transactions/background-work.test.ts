@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   box,
+  cart,
   codeOf,
   deadlineMs,
   openScripts,
@@ -52,6 +53,13 @@ test("work that misses five deadlines while it holds another key becomes failed 
     ctx.send(box, "send").run(counted(holding));
     ctx.send(relay, "stateless").run(counted(holding));
     ctx.send(box, "callee").run(counted((own) => own.get(box, b).run(script(sleep))));
+    ctx
+      .send(box, "callees")
+      .run(
+        counted((own) =>
+          Promise.all(s.spreadOf("cart").map((key) => own.get(cart, key).run(script(sleep)))),
+        ),
+      );
     ctx.send(box, "alone").run(counted(sleep));
   });
   await s.run("timer", (ctx) => void ctx.schedule("run", { inMs: 10 }, counted(holding)));
@@ -59,6 +67,7 @@ test("work that misses five deadlines while it holds another key becomes failed 
   const failed = s.failedSends();
   assert.deepEqual(failed.map(({ target }) => target).sort(), [
     "box/callee",
+    "box/callees",
     "box/send",
     "box/timer",
     "relay/stateless",

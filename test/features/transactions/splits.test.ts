@@ -63,5 +63,5 @@ test("a handler with a majority reads a key that has none, unless it is wrapped 
   const read = script((ctx) => ctx.get(cart, price).count());
   const reader = s.node("node-1").get("box", root);
   assert.equal(await reader.run(read), 5);
-  await assert.rejects(reader.wrapped(read), { code: "unavailable" });
+  await assert.rejects(reader.wrapped(read), { message: /has no majority/ });
 });
