@@ -2,8 +2,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openStage } from "../../runtime/turns/stage.ts";
-import { adding, box, functions, openScripts, refuse, relay, script, tally } from "./scripts.ts";
-import type { Script } from "./scripts.ts";
+import {
+  adding,
+  box,
+  functions,
+  openScripts,
+  refuse,
+  relay,
+  script,
+  tally,
+  type Script,
+} from "./scripts.ts";
 
 test("a refusal or a bug undoes the calls before it, with their own calls and sends", async () => {
   await using s = await openScripts();
@@ -13,7 +22,12 @@ test("a refusal or a bug undoes the calls before it, with their own calls and se
     ctx.send(box, "sent").add(1);
   });
   const order = (end?: Script) =>
-    s.at(a).run(adding(0, async (ctx) => [await ctx.get(box, b).run(inner), end?.(ctx)][0]));
+    s.at(a).run(
+      adding(0, async (ctx) => {
+        await ctx.get(box, b).run(inner);
+        end?.(ctx);
+      }),
+    );
   await assert.rejects(order(refuse), { code: "failed_precondition" });
   await assert.rejects(
     order(() => assert.fail("a bug")),
@@ -53,7 +67,10 @@ test("dev says once for each handler that its refusal has undone a call", async 
   for (const exposeErrors of [true, false]) {
     const { client, warnings, done } = await openStage(t, functions, { ids: ["a"], exposeErrors });
     const refuseAfter = (name: "box" | "cart", first: Script) => {
-      const refusing = script(async (ctx) => [await first(ctx), refuse(ctx)]);
+      const refusing = script(async (ctx) => {
+        await first(ctx);
+        refuse(ctx);
+      });
       return assert.rejects(done(client.get(name, "a").run(refusing)), { message: /no$/ });
     };
     await refuseAfter("box", (ctx) => ctx.get(box, "b").count());

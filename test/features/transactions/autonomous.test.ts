@@ -24,7 +24,10 @@ test("a call of an autonomous function takes effect at once, and no refusal undo
 
 test("an autonomous limiter also counts the guesses that repeat an idempotency key", async () => {
   await using s = await openScripts();
-  const guess = script(async (ctx) => [await ctx.get(tally, "t").add(1), assert.fail("a bug")]);
+  const guess = script(async (ctx) => {
+    await ctx.get(tally, "t").add(1);
+    assert.fail("a bug");
+  });
   const safe = s.at("safe").with({ idempotencyKey: "same" });
   for (let count = 0; count < 3; count++) await assert.rejects(safe.run(guess));
   assert.equal(await s.client.get("tally", "t").count(), 3);

@@ -13,7 +13,10 @@ for (const [name, [end, code]] of Object.entries(failures)) {
   test(`a caught ${name} undoes that call and those below it, on one node and on three`, async () => {
     await using s = await openScripts();
     for (const [a, b, c] of [s.keys, ["{t}a", "{t}b", "{t}c"] as const]) {
-      const failing = adding(0, async (ctx) => [await ctx.get(box, c).add(1), await end(ctx)]);
+      const failing = adding(0, async (ctx) => {
+        await ctx.get(box, c).add(1);
+        await end(ctx);
+      });
       const catching = adding(0, async (ctx) => {
         await ctx.get(box, b).add(10);
         const caught = await ctx.get(box, b).with({ timeoutMs: 200 }).run(failing).catch(codeOf);

@@ -18,10 +18,10 @@ test("work that misses five deadlines while it holds another key becomes failed 
   const [a, b] = s.keys;
   const runs: string[] = [];
   const sleep: Script = (ctx) => ctx.sleep(2 * deadlineMs);
-  const holding: Script = async (ctx) => [
-    await ctx.get(box, `for ${ctx.key}`).add(1),
-    await sleep(ctx),
-  ];
+  const holding: Script = async (ctx) => {
+    await ctx.get(box, `for ${ctx.key}`).add(1);
+    await sleep(ctx);
+  };
   const counted = (code: Script) => script((ctx) => (runs.push(ctx.key), code(ctx)));
   await s.run(a, (ctx) => {
     ctx.send(box, "send").run(counted(holding));
@@ -57,9 +57,10 @@ test("work that misses five deadlines while it holds another key becomes failed 
 test("the deadlines that a send misses in the queue of a key do not count", async () => {
   await using s = await openScripts();
   const [a, b, c] = s.keys;
-  const hold = script(
-    async (ctx) => [await ctx.get(box, c).add(1), await ctx.sleep(8 * deadlineMs)][0],
-  );
+  const hold = script(async (ctx) => {
+    await ctx.get(box, c).add(1);
+    await ctx.sleep(8 * deadlineMs);
+  });
   let runCount = 0;
   const work = script(async (ctx) => {
     runCount += 1;

@@ -9,7 +9,7 @@ async function blocksWriter(
   code: Script,
   handler: "run" | "wrapped" = "run",
 ): Promise<boolean> {
-  const reader = s.at(s.keys[0])[handler](script(async (ctx) => void (await code(ctx))));
+  const reader = s.at(s.keys[0])[handler](script(code));
   await s.advance(100);
   const waitedMs = await s.msOf(() => s.at(s.keys[1]).add(1));
   await reader;
@@ -25,10 +25,10 @@ test("a nested query locks its key, unless readFrom opts out", async () => {
       (ctx) => ctx.queryMany(box, [key], "count", undefined, { readFrom }),
     ];
     for (const read of reads) {
-      const isBlocked = await blocksWriter(s, async (ctx) => [
-        await read(ctx),
-        await s.outside(500),
-      ]);
+      const isBlocked = await blocksWriter(s, async (ctx) => {
+        await read(ctx);
+        await s.outside(500);
+      });
       assert.equal(isBlocked, readFrom !== "primary" && readFrom !== "any", readFrom);
     }
   }
@@ -59,7 +59,10 @@ test("a sleep releases a key that is unchanged, but not under transaction", asyn
   await using s = await openScripts();
   const sleepAfter =
     (first: Script): Script =>
-    async (ctx) => [await first(ctx), await ctx.sleep(500)];
+    async (ctx) => {
+      await first(ctx);
+      await ctx.sleep(500);
+    };
   const key = s.keys[1];
   const read: Script = (ctx) => ctx.get(box, key).count();
   const idle: Script = (ctx) => ctx.get(box, key).run(script(() => undefined));
@@ -68,7 +71,11 @@ test("a sleep releases a key that is unchanged, but not under transaction", asyn
   for (const first of [read, idle, readBelow])
     assert.equal(await blocksWriter(s, sleepAfter(first)), false, String(first));
   assert.equal(await blocksWriter(s, sleepAfter(read), "wrapped"), true);
-  const both = sleepAfter(async (ctx) => [await read(ctx), await change(ctx), await read(ctx)]);
+  const both = sleepAfter(async (ctx) => {
+    await read(ctx);
+    await change(ctx);
+    await read(ctx);
+  });
   assert.equal(await blocksWriter(s, both), true);
   assert.deepEqual(await s.counts(key), [6]);
 });
@@ -105,7 +112,7 @@ test("handlers that search a function and then change it exclude each other, unl
 test("a writer that has not searched never waits for a search", async () => {
   await using s = await openScripts();
   const searching: Script = async (ctx) => {
-    await ctx.find(box, { count: 1 });
+    await ctx.total(box);
     ctx.state.count.add(1);
     await s.outside(500);
   };

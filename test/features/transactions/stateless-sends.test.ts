@@ -11,7 +11,10 @@ for (const [whose, node] of [
   test(`a send to a function without state takes effect once through a crash of ${whose} node`, async () => {
     await using s = await openScripts();
     const [a, , c] = s.keys;
-    const bill = script(async (ctx) => [await ctx.get(box, c).add(1), await ctx.sleep(200)][0]);
+    const bill = script(async (ctx) => {
+      await ctx.get(box, c).add(1);
+      await ctx.sleep(200);
+    });
     await s.run(a, (ctx) => ctx.send(relay, s.spreadOf("relay")[1]).run(bill));
     await s.advance(100);
     s.crash(node);
@@ -22,7 +25,10 @@ for (const [whose, node] of [
 
 test("a sent handler without state that refuses has no effect, and is kept as failed", async () => {
   await using s = await openScripts();
-  const bill = script(async (ctx) => [await ctx.get(box, "b").add(1), refuse(ctx)]);
+  const bill = script(async (ctx) => {
+    await ctx.get(box, "b").add(1);
+    refuse(ctx);
+  });
   await s.run("a", (ctx) => ctx.send(relay, "any").run(bill));
   await s.settled();
   assert.deepEqual([await s.counts("b"), s.failedSends().length], [[0], 1]);

@@ -22,7 +22,10 @@ test("a handler fails if work that it began fails and nothing handles that", asy
   await using s = await openScripts();
   const [a, b, c] = s.keys;
   const failing: Script = (ctx) => ctx.get(box, b).run(adding(50, refuse));
-  const helper: Script = async (ctx) => [await ctx.get(box, c).add(1), await failing(ctx)];
+  const helper: Script = async (ctx) => {
+    await ctx.get(box, c).add(1);
+    await failing(ctx);
+  };
   const careless: Script[] = [
     (ctx) => void failing(ctx),
     (ctx) => void helper(ctx),
