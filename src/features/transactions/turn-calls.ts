@@ -370,8 +370,10 @@ export class TurnCalls implements PartCalls {
   }
 
   #failed({ request }: PartCall, error: LatticeError): void {
-    if (error.code === "deadline_exceeded" && this.#isOutOfTime && this.#turn.isUnattended)
-      this.#turn.expire();
+    const turn = this.#turn;
+    // A turn that expires cancels its calls, and must not expire again because of them.
+    const isOverdue = error.code === "deadline_exceeded" && this.#isOutOfTime && !turn.isRevoked;
+    if (isOverdue && turn.isUnattended) turn.expire();
     // The failure of a claim's check would name the key that holds the value.
     this.doom(error.retryable && request.operation === "(claim-locked)" ? locksLost() : error);
   }
