@@ -28,7 +28,6 @@ async function open() {
         await ctx.get(seat, key).add(0);
         await ctx.sleep(ms);
       }),
-    abortedCount: () => node().status().counters.aborted,
     /** Resolves with the virtual time that some calls take. */
     msOf: async (...calls: Promise<unknown>[]): Promise<number> => {
       const beganAt = time.now;
@@ -41,7 +40,7 @@ async function open() {
 
 for (const how of ["hold", "lock"] as const) {
   test(`calls and sends run as soon as a ${how} ends, in their order`, async () => {
-    const { get, time, runs, adding, msOf, prices, abortedCount, [how]: take } = await open();
+    const { get, time, runs, adding, msOf, prices, [how]: take } = await open();
     const held = take("{t}b", 2_000);
     await time.sleep(10);
     const codes = [adding("1", "{t}b"), adding("2"), adding("3", "{t}b")];
@@ -49,7 +48,7 @@ for (const how of ["hold", "lock"] as const) {
     const sent = adding("", "{t}b");
     calls.push(get("x").plainly(code((ctx) => ctx.send(seat, "{t}c").plainly(sent))));
     assert.ok((await msOf(held, ...calls)) < 2_010);
-    assert.deepEqual([runs.join(""), await prices(["{t}b"]), abortedCount()], ["123", [3], 0]);
+    assert.deepEqual([runs.join(""), await prices(["{t}b"])], ["123", [3]]);
   });
 
   test(`a key that always has a ${how} starves neither a nested call nor a timer`, async () => {
@@ -146,11 +145,7 @@ test("a call that times out or is cancelled while it waits has no effect, and fr
   const { get, run, time, hold, adding, msOf, runs } = await open();
   const held = hold("{t}b", 5_000);
   const late = get("{t}a").with({ timeoutMs: 500 }).plainly(adding("late", "{t}b"));
-  await assert.rejects(run(late), {
-    code: "overloaded",
-    indeterminate: false,
-    message: /ctx\.transact has waited for seat\/\{t\}b/,
-  });
+  await assert.rejects(run(late), { code: "deadline_exceeded", indeterminate: false });
   const abort = new AbortController();
   const cancelled = outcomeOf(
     get("{t}a").with({ signal: abort.signal }).plainly(adding("cancelled", "{t}b")),

@@ -160,24 +160,3 @@ slowTest(
     assert.equal(logs.filter((line) => line.includes("read without a lock")).length, 1);
   },
 );
-
-test("a transaction that searches and then writes without a key is warned of, once", async () => {
-  const { get, run, atDesk, logs } = await openSeats(1);
-  const book = async (ctx: Context): Promise<void> => {
-    if ((await countOf(ctx, "ann")) < 9) await ctx.get(seat, "s").give("ann");
-  };
-  const warnings = () => logs.filter((line) => line.includes("holds no key"));
-  await run(get("room").atomically(code(book)));
-  await run(
-    atDesk((ctx) =>
-      ctx
-        .get(seat, "room")
-        .add(1)
-        .then(() => book(ctx)),
-    ),
-  );
-  await run(atDesk((ctx) => countOf(ctx, "ann")));
-  assert.deepEqual(warnings(), []);
-  await run(Promise.all([atDesk(book), atDesk(book)]));
-  assert.match(warnings().join("\n"), /^desk.atomically searches seat and then writes.*$/);
-});

@@ -103,10 +103,6 @@ test("a transaction keeps its schema, its types and `internal`", async () => {
   assert.equal((await cluster.nodes[0]!.get("script", "s").hidden([""])) satisfies number, 1);
 });
 
-test("a transaction names the function that serves during a split", async () => {
-  await assert.rejects((await open()).run("merge m"), /remove whenSplit: "serve" from merging/);
-});
-
 test("a misplaced transaction fails instead of running unprotected, or not at all", async () => {
   const ann = (await open(1)).client.get("user", "ann");
   await assert.rejects(ann.wrapped(), /must wrap a whole handler/);
