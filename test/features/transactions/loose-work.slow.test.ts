@@ -4,6 +4,7 @@ import { describe, it, type TestContext } from "node:test";
 import { noop } from "../../../src/model/empty.ts";
 import { code, openSeats, seat, type Context } from "./seats.ts";
 import { outcomeOf } from "./wallets.ts";
+import { outliveRejections } from "../../support/outlive-rejections.ts";
 
 type Body = (ctx: Context) => unknown;
 
@@ -76,17 +77,6 @@ const whole: Record<string, Body> = {
     await helper.catch(() => credit(ctx));
   },
 };
-
-/** Lets the process outlive unhandled rejections, as `latticework start` does. */
-function outliveRejections(t: TestContext): void {
-  const listeners = process.listeners("unhandledRejection");
-  process.removeAllListeners("unhandledRejection").on("unhandledRejection", noop);
-  t.after(async () => {
-    await new Promise((resolve) => setImmediate(resolve));
-    process.removeAllListeners("unhandledRejection");
-    for (const listener of listeners) process.on("unhandledRejection", listener);
-  });
-}
 
 for (const nodeCount of [1, 3]) {
   describe(`work that a handler leaves running on ${nodeCount} node(s)`, () => {

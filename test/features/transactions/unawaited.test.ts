@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { adding, box, openScripts, refuse, script, type Script } from "./scripts.ts";
+import { outliveRejections } from "../../support/outlive-rejections.ts";
 
 test("a handler waits for a call that it has not awaited, and commits with it", async () => {
   await using s = await openScripts();
@@ -11,14 +12,7 @@ test("a handler waits for a call that it has not awaited, and commits with it", 
 });
 
 test("a handler fails if work that it began fails and nothing handles that", async (t) => {
-  // The process outlives unhandled rejections, as under `latticework start`.
-  const listeners = process.listeners("unhandledRejection");
-  process.removeAllListeners("unhandledRejection").on("unhandledRejection", () => undefined);
-  t.after(async () => {
-    await new Promise((resolve) => setImmediate(resolve));
-    process.removeAllListeners("unhandledRejection");
-    for (const listener of listeners) process.on("unhandledRejection", listener);
-  });
+  outliveRejections(t);
   await using s = await openScripts();
   const [a, b, c] = s.keys;
   const failing: Script = (ctx) => ctx.get(box, b).run(adding(50, refuse));

@@ -9,11 +9,6 @@ import { slowTest } from "../../support/is-thorough.ts";
 import { openWallets, outcomeOf, payment, teller, wallet } from "./wallets.ts";
 
 const effects: string[] = [];
-const merging = defineFunction({
-  whenSplit: "serve",
-  state: { n: crdt.counter() },
-  handlers: { add: (ctx) => ctx.state.n.add(1) },
-});
 const user = defineFunction({
   state: { text: crdt.register("") },
   queries: {
@@ -65,11 +60,6 @@ const script = defineFunction({
       handler(steps, async (ctx, lines) => {
         for (const [verb, key = "", input = ""] of lines.map((line) => line.split(" "))) {
           if (verb === "refuse") ctx.fail("failed_precondition", "on purpose");
-          else if (verb === "merge")
-            await ctx
-              .get(merging, key)
-              .add()
-              .catch(() => 0);
           else if (verb === "try")
             await (async () => ctx.get(user, key).regret(input))().catch(() => 0);
           else if (verb === "hurry") await ctx.get(user, key).with({ timeoutMs: 20 }).pause();
@@ -83,7 +73,7 @@ const script = defineFunction({
 
 async function open(nodes = 3) {
   const cluster = await createTestCluster({
-    functions: { user, merging, script, wallet, teller },
+    functions: { user, script, wallet, teller },
     nodes,
     partitions: 8,
   });
