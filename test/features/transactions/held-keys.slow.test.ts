@@ -10,7 +10,7 @@ import { outcomeOf } from "./wallets.ts";
 
 async function open() {
   const seats = await openSeats(1);
-  const { get, node, time } = seats;
+  const { get, time } = seats;
   const runs: string[] = [];
   /** Returns the code that adds 1 to each key, and then notes its name. */
   const adding = (name: string, ...keys: string[]) =>
