@@ -534,7 +534,7 @@ export const verbs: readonly Verb[] = [
       { flags: "--discard", says: "drop the work permanently; needs --id or --all" },
       { flags: "--id <id>", says: "one item of the key TARGET" },
       { flags: "--all", says: "all items that match, on all pages" },
-      { flags: "--force", says: "retry a task even if that could do harm, as after an undo" },
+      { flags: "--force", says: "retry work even if that could do harm, as after an undo" },
       { flags: "--yes", says: "do not ask for confirmation" },
     ],
     examples: [

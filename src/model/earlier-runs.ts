@@ -9,11 +9,20 @@ export function earlierRunError(changed?: EntityName): LatticeError {
   const what =
     changed === undefined
       ? "and may have changed other keys: check them"
-      : `after it had changed ${changed}: check that key`;
+      : `after it had changed ${changed}: check all keys that it calls`;
   const advice = "and then discard the work or retry it with force";
   return new LatticeError("failed_precondition", `${beginning} ${what}, ${advice}`);
 }
 
-export function isOfEarlierRun(message: string): boolean {
+/** Why such work is retried only by force. */
+export const earlierRunWarning =
+  "an earlier version has done a part of its work, which a retry does again";
+
+/** Whether work has failed with `earlierRunError`. Only the forced retry of such work skips the check. */
+export function isOfEarlierRun({
+  message = "",
+}: {
+  readonly message?: string | undefined;
+}): boolean {
   return message.includes(beginning);
 }

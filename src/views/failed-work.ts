@@ -88,9 +88,8 @@ export function failedRow(item: FailedItem, timeText: TimeText) {
 function workText(item: FailedItem): string {
   const { kind, count, name = "", target = "", input = "", step, needsForce } = item;
   if (kind === "message") return counted(count, "message");
-  if (kind === "task")
-    return [name, step && `step ${step}`, needsForce && "needs force"].filter(Boolean).join(", ");
-  return `${kind === "timer" ? "" : target} ${name} ${input}`.trim();
+  const work = `${kind === "timer" ? "" : target} ${name} ${input}`.trim();
+  return [work, step && `step ${step}`, needsForce && "needs force"].filter(Boolean).join(", ");
 }
 
 /** The footnotes on the parts of the cluster that a list does not cover. */

@@ -20,7 +20,7 @@ const valueLengthMax = 500;
 
 /** The warning that an operator must confirm before a retry is forced. */
 export const forceWarning =
-  "A forced retry may rely on steps that the task has undone, or repeat work that has taken effect.";
+  "A forced retry may rely on steps that a task has undone, or repeat work that has taken effect.";
 
 export function kindRow(kind: TaskKindView): Row {
   const { name, failed, stuck, running, waiting } = kind;

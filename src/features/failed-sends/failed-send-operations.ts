@@ -3,6 +3,7 @@
  * node, run as turns of the sending entity on its primary, and take effect once.
  */
 import { quote } from "../../definition/checks/known-names.ts";
+import { earlierRunWarning, isOfEarlierRun } from "../../model/earlier-runs.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -18,13 +19,22 @@ import { resend } from "./resend.ts";
 
 /** The operation that moves a refused send back into the outbox, in one commit. */
 export const redeliverOperation = "(redeliver)";
+/** The operation that redelivers a send even if it needs force. */
+export const forceRedeliverOperation = "(force-redeliver)";
 /** The operation that deletes a refused or pending send. */
 export const discardOperation = "(discard)";
 /** The operation that deletes the pending sends to a function or key, and returns their number. */
 export const discardPendingOperation = "(discard-pending)";
 
-/** Moves a refused send back into the outbox. */
+/** Moves a refused send back into the outbox, unless it needs force. */
 export function redeliver(draft: Draft, turn: Turn, id: unknown): void {
+  const failed = draft.outbox.getFailed(failedSend(draft, turn, id))!;
+  if (!isOfEarlierRun(failed)) return resend(draft, failed);
+  const what = `the call ${quote(String(id))} can only be retried with force`;
+  throw turnError(turn, "failed_precondition", `${what}: ${earlierRunWarning}`);
+}
+
+export function forceRedeliver(draft: Draft, turn: Turn, id: unknown): void {
   resend(draft, draft.outbox.getFailed(failedSend(draft, turn, id))!);
 }
 
@@ -55,14 +65,14 @@ export function discardPending({ registry, values, outbox }: Runtime): TurnOpera
 /** Creates an operation that applies `change` to the send whose id is its input. */
 export function failedSendOperation(
   services: TurnServices,
-  change: (draft: Draft, turn: Turn, id: unknown, services: TurnServices) => void,
+  change: (draft: Draft, turn: Turn, id: unknown) => void,
 ): TurnOperation {
   const { registry, values } = services;
   return draftOperation(registry, (draft, turn) => {
     // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
     try {
-      change(draft, turn, values.decode(turn.request.input), services);
+      change(draft, turn, values.decode(turn.request.input));
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }

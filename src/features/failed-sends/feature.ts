@@ -9,6 +9,8 @@ import {
   discardPending,
   discardPendingOperation,
   failedSendOperation,
+  forceRedeliver,
+  forceRedeliverOperation,
   redeliver,
   redeliverOperation,
 } from "./failed-send-operations.ts";
@@ -31,6 +33,7 @@ export const failedSendsFeature = (runtime: Runtime) => {
       [resolveBatchOperation]: intervention(resolveBatch(runtime)),
       [announceOperation]: announce(runtime),
       [redeliverOperation]: failedSendOperation(runtime, redeliver),
+      [forceRedeliverOperation]: failedSendOperation(runtime, forceRedeliver),
       [discardOperation]: intervention(failedSendOperation(runtime, discard)),
       [discardPendingOperation]: intervention(discardPending(runtime)),
     },

@@ -1,4 +1,5 @@
 /** The operation that redelivers or discards the oldest failed sends of one key in one commit. */
+import { isOfEarlierRun } from "../../model/earlier-runs.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
@@ -15,7 +16,7 @@ import { matchesSend, type SendFilter } from "./send-filter.ts";
 export const resolveBatchOperation = "(resolve-failed)";
 
 export interface BatchRequest {
-  readonly action: "redeliver" | "discard";
+  readonly action: "redeliver" | "force" | "discard";
   /**
    * The `until` of the previous batch, or `null` for the first. Sends that failed after this time
    * are left alone, so that a send which fails again is not redelivered forever.
@@ -28,6 +29,8 @@ export interface BatchResult {
   readonly ids: readonly string[];
   readonly until: HybridTime;
   readonly hasMore: boolean;
+  /** How many sends were passed over because they need force. The last batch has seen them all. */
+  readonly needForceCount: number;
 }
 
 /** Redelivery leaves a quarter of the outbox free, because `ctx.send` fails if it is full. */
@@ -50,18 +53,23 @@ function resolveOldest(draft: Draft, request: BatchRequest): BatchResult {
   const isDiscard = request.action === "discard";
   const admit = admission(draft);
   const ids: string[] = [];
+  let needForceCount = 0;
   const isWanted = (send: FailedSend): boolean =>
     (send.failedAt ?? send.hybridTime) <= until && (!filter || matchesSend(filter, name, send));
   if (isDiscard && !filter) acknowledgeLosses(draft);
   for (const send of eachFailed(outbox, bySendingOrder)) {
     if (!isWanted(send)) continue;
+    if (request.action === "redeliver" && isOfEarlierRun(send)) {
+      needForceCount += 1;
+      continue;
+    }
     const fits = isDiscard ? ids.length < batchMax : admit(sendsOfRetry(draft, send));
-    if (!fits) return { ids, until, hasMore: true };
+    if (!fits) return { ids, until, hasMore: true, needForceCount };
     if (isDiscard) draft.discardFailed(send);
     else resend(draft, send);
     ids.push(sendIdText(send));
   }
-  return { ids, until, hasMore: false };
+  return { ids, until, hasMore: false, needForceCount };
 }
 
 /** Returns a function that counts one more redelivery, and says whether it leaves room for live calls. */

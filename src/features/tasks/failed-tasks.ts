@@ -10,6 +10,7 @@
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { FailedTaskView } from "../../definition/task-view.ts";
+import { earlierRunWarning, isOfEarlierRun } from "../../model/earlier-runs.ts";
 import { limits } from "../../model/limits.ts";
 import type { Value } from "../../model/value.ts";
 import { failedTasksField } from "../../state/crdt/field-tag.ts";
@@ -83,6 +84,7 @@ export class FailedTasks {
     const { id, name, startedAt, failedAt, step, endedAs, retryCount } = task;
     const latest = this.#latest(id);
     const warnings = task.warning === undefined ? [] : [task.warning];
+    if (isOfEarlierRun(task.error)) warnings.push(earlierRunWarning);
     if (latest?.token !== task.token || latest.isSuperseded)
       warnings.push("its id was started again, so another task may have done its work");
     return {

@@ -1,4 +1,5 @@
 /** Moves a task that has failed to its entity's failed tasks, and back when it is retried. */
+import { isOfEarlierRun } from "../../model/earlier-runs.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { intervention } from "../../runtime/calls/interventions.ts";
@@ -19,11 +20,14 @@ import { keptError, type KeptError } from "./handler-errors.ts";
 import { identityOfEnd } from "./identities.ts";
 import {
   decoded,
+  forgottenMax,
   hasRoom,
+  isHalfDone,
   isOutcome,
   StoredTask,
   type Failure,
   type Outcome,
+  type StepRecord,
 } from "./stored-task.ts";
 
 /** The operation that retries a failed task. It takes the token, and returns a `Resolution`. */
@@ -121,9 +125,11 @@ function nameOfEnd({ entity }: Draft, task: Pick<StoredTask, "token" | "start">)
   return nameOfTrigger(entity.name, { identity: identityOfEnd(task) });
 }
 
-function workOfEnd(draft: Draft, task: StoredTask): Work {
+/** Returns the work that the retry of a failed `onEnd` continues. */
+function workOfEnd(draft: Draft, task: StoredTask, { error }: FailedTask): Work {
   const work = workUnder(nameOfEnd(draft, task), draft.entity);
-  return { ...work, origin: work.origin ?? identityOfEnd(task) };
+  const isForced = isOfEarlierRun(error) || work.isForced;
+  return { ...work, origin: work.origin ?? identityOfEnd(task), isForced };
 }
 
 function reasonToKeep(
@@ -216,7 +222,7 @@ export function retry(
     task.set("obstacle", undefined);
     const start = { ...task.start, retryCount: failed.retryCount + 1 };
     const next = nameOfEnd(draft, { token: task.token, start });
-    recordAlias(draft, services, next, workOfEnd(draft, task));
+    recordAlias(draft, services, next, workOfEnd(draft, task, failed));
     task.set("start", start);
   }
   return "done";
@@ -226,7 +232,7 @@ export function retry(
 function resume(task: StoredTask, failed: FailedTask, { force, now }: RetryOptions): void {
   // A retry that lost its nodes before it got anywhere has yet to make its check.
   const unchecked = isStalled(task) ? task.start.mustReach : null;
-  const { steps, mustReach = unchecked ?? null } = failureOf(task);
+  const { steps, mustReach = unchecked ?? null, forgotten } = failureOf(task);
   resetSteps(task, new Set(steps));
   postponeWaits(task, Math.max(0, Math.floor(now) - failed.failedAt));
   for (const entry of ["end", "cancel", "wake", "full", "obstacle", "superseded"] as const)
@@ -237,6 +243,12 @@ function resume(task: StoredTask, failed: FailedTask, { force, now }: RetryOptio
     isForced: force,
     mustReach,
     outcomeCount: countOutcomes(task.list("step")),
+    ...(forgotten && {
+      forgotten: [...new Set([...forgotten, ...(task.start.forgotten ?? [])])].slice(
+        0,
+        forgottenMax,
+      ),
+    }),
   });
 }
 
@@ -262,10 +274,22 @@ function isStalled(task: StoredTask): boolean {
 
 function resetSteps(task: StoredTask, failed: ReadonlySet<string>): void {
   for (const [name, record] of task.list("step")) {
+    if (failed.has(name)) noteRetry(task, name, record);
     if (failed.has(name) || record.state === "retrying") task.set(`step:${name}`, undefined);
     // An interrupted attempt counts, as after a crash, so that `attempts: 1` still means at most once.
     else if (record.state === "running") task.set(`step:${name}`, { ...record, attempt: 1 });
   }
+}
+
+/** Keeps what the next run of a call must know of its failure. A call that is half done gets here only by force. */
+function noteRetry(task: StoredTask, name: string, record: StepRecord): void {
+  const isRefusal = record.state === "failed" && record.isRefusal === true;
+  if (!isRefusal && !isHalfDone(record)) return;
+  const { refusalCount = 0, isForced = false } = task.get(`retried:${name}`) ?? {};
+  task.set(`retried:${name}`, {
+    refusalCount: refusalCount + (isRefusal ? 1 : 0),
+    isForced: isForced || isHalfDone(record),
+  });
 }
 
 /** Gives sleeps and timeouts the time that they had left, or they would win every race at once. */

@@ -38,6 +38,8 @@ import {
   checkName,
   decoded,
   encoded,
+  forgottenMax,
+  isHalfDone,
   isOutcome,
   type Failure,
   type OpenStep,
@@ -64,8 +66,6 @@ const awaitCure = "await every step, and use Promise.all(list.map(...)) instead 
 /** How long the end of a task waits for steps that run beside a failure, or may have lost a race. */
 const graceMs = 5_000;
 const loggedStepsMax = 20;
-/** How many forgotten steps a failure lists for the retry to wait for. */
-const forgottenMax = 256;
 const callForms = "write task.call(handler, { input }) or task.call(name, handler, input)";
 
 type Body = (step: Step) => unknown;
@@ -344,6 +344,8 @@ class Execution {
     const { name, promise } = step;
     const error = outcome.state === "failed" ? stepError(outcome.error, outcome.cause) : undefined;
     if (error) this.#trace.noteFailed(name, error);
+    // Code that caught this error would take it that the call has had no effect.
+    if (isHalfDone(outcome)) this.#failWith(errorOf(error!), error);
     if (this.#hasFailed) return;
     if (kind === "work" && !this.#steps.hasReturned) this.#trace.noteWorkEnded(name);
     if (this.#steps.hasLostRace(name)) this.#owed.delete(name);
@@ -603,7 +605,7 @@ class Execution {
     const call = { name, handler, principal, input: encoded(given, "input"), ...run.name };
     if (run.isLeaving) return never();
     return run.active(async () => {
-      // The handler may act on other keys before it commits, so no replay may differ up to here.
+      // The handler may act outside the cluster before it commits, so no replay may differ up to here.
       await run.committed();
       this.#steps.noteBegun(name);
       const timeoutMs = Math.min(limits.deadlineMsMax, settings.deadlineMs + requestTimeoutMs);

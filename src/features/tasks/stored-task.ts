@@ -15,6 +15,7 @@ import type { TaskError, TaskErrorCause, TaskView } from "../../definition/task-
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { BootId, NodeId, ProcessId } from "../../model/ids.ts";
+import { isOfEarlierRun } from "../../model/earlier-runs.ts";
 import { limits } from "../../model/limits.ts";
 import type { HybridTime } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
@@ -25,6 +26,8 @@ import { scalarBytesOf } from "../../state/envelope/failed-task-records.ts";
 import { TaskRecords, taskRecordsBytes } from "../../state/envelope/task-records.ts";
 
 export const taskRecordsBytesMax = 8 * 1024 * 1024;
+/** How many forgotten steps a task lists for its retry to wait for. */
+export const forgottenMax = 256;
 
 export interface Start {
   readonly id: string;
@@ -127,6 +130,8 @@ export type Outcome = Ordered &
         readonly operatorMessage?: string;
         /** Set if a step's body succeeded, but its result could not be recorded. */
         readonly hadEffect?: true;
+        /** Set if the handler of a call has itself refused, with `ctx.fail`. */
+        readonly isRefusal?: true;
         /** The failed steps inside this one whose error it has passed on. A replay does not reach them. */
         readonly inner?: readonly string[];
         /** Where the task has failed. Only the outcome of a whole task has this. */
@@ -158,6 +163,14 @@ interface Obstacle {
   readonly isOfEnd: boolean;
 }
 
+/** What a `task.call` keeps of its failures when a retry removes their records. */
+export interface RetriedCall {
+  /** How often its handler has refused. Each refusal gives that handler a new `ctx.callId`. */
+  readonly refusalCount: number;
+  /** Whether it runs although an earlier version has done a part of it. */
+  readonly isForced: boolean;
+}
+
 interface Entries {
   start: Start;
   cancel: true;
@@ -177,6 +190,7 @@ interface Entries {
   [note: `note:${string}`]: Uint8Array;
   /** The cluster time at which a notification was sent. Since format 10. */
   [noted: `noted:${string}`]: number;
+  [retried: `retried:${string}`]: RetriedCall;
   [step: `step:${string}`]: StepRecord;
 }
 
@@ -277,6 +291,11 @@ export class StoredTask {
   remove(): void {
     this.#taskRecords.remove(this.token);
   }
+}
+
+/** Whether a call has failed because an earlier version had left it half done. */
+export function isHalfDone(record: StepRecord): boolean {
+  return record.state === "failed" && record.kind === "call" && isOfEarlierRun(record.error);
 }
 
 export function isOutcome(record: StepRecord | undefined): record is Outcome {

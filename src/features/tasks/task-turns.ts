@@ -12,10 +12,12 @@ import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
+import type { Retried, RetriedTrigger } from "../../runtime/context/work.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { isFinal } from "../../runtime/outbox/redelivery.ts";
 import { ageSince, type Age } from "../../runtime/turns/age.ts";
+import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import type { Trigger } from "../../runtime/turns/turn-request.ts";
@@ -23,7 +25,7 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { canCall } from "./context.ts";
 import { thrownBy } from "./handler-errors.ts";
-import { identityOfCall, identityOfEnd } from "./identities.ts";
+import { identityOfCall, identityOfEnd, retriedOfCall } from "./identities.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
 import { RecordRoom } from "./record-room.ts";
 import { noteObstacle } from "./obstacles.ts";
@@ -45,9 +47,10 @@ export const taskRecordsOperation = "(journal)";
  * Marks a turn (an atomic update of an entity) as started by a task. Its callbacks change the task
  * records in that turn's commit.
  */
-export class TaskTrigger implements Trigger {
+export class TaskTrigger implements RetriedTrigger {
   readonly caller: Caller;
   readonly identity: Trigger["identity"];
+  retried: Retried | undefined;
   /** Runs before the turn's handler. If it throws, the turn fails. */
   before: ((draft: Draft) => void) | undefined;
   /** Runs after the turn's handler, as part of the same commit. */
@@ -144,6 +147,7 @@ export class TaskTurns {
     trigger.before = ({ taskRecords }) => {
       const task = StoredTask.find(taskRecords, token);
       if (task?.isClaimedBy(claim) !== true || isOutcome(task.get(entry))) throw superseded();
+      trigger.retried = retriedOfCall(task, name);
     };
     trigger.after = ({ taskRecords }, result) => {
       const task = StoredTask.find(taskRecords, token);
@@ -174,6 +178,7 @@ export class TaskTurns {
           state: "failed",
           error: errorOf(error as LatticeError),
           ...thrownBy(this.#runtime, handler, error as LatticeError),
+          ...(isDeliberate(error as LatticeError) && { isRefusal: true }),
         };
       else failure = errorOf(error as LatticeError);
     }

@@ -8,6 +8,7 @@ import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerDone, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { majority } from "../../model/acks.ts";
+import { isOfEarlierRun } from "../../model/earlier-runs.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
@@ -261,7 +262,9 @@ export class TimerDriver {
       const kept = rule.keptCall?.(timer, draft.entity);
       if (kept !== undefined) return parkCall(draft, { functionName, key, ...kept }, accident);
     }
-    if (timer.every !== undefined || isInternalName(timer.operation)) return undefined;
+    // The next firing makes up for a failed one, but not for one that is half done.
+    if (timer.every !== undefined && !isOfEarlierRun(accident)) return undefined;
+    if (isInternalName(timer.operation)) return undefined;
     const { operation, input, principal } = timer;
     const call = { functionName, key, operation, input, principal };
     const neverRan =

@@ -1,5 +1,6 @@
 /** Retries or discards one item of the list of failed work, or all that match a filter. */
 import { checkKnownNames } from "../../definition/checks/known-names.ts";
+import { forceRedeliverOperation } from "../../features/failed-sends/failed-send-operations.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { messagesId, taskIdPrefix, unreadNotes } from "../../views/failed-work.ts";
@@ -11,10 +12,9 @@ import { failedQueryOf } from "../views/failed-query.ts";
 import { failedOf } from "../views/failed.ts";
 import { setAsideOf, sinkOf, sinksIn } from "../views/set-aside.ts";
 import { sendJobs } from "./resolve-sends.ts";
-import { operationOf, resolveTask, taskJobs } from "./resolve-tasks.ts";
+import { isForced, operationOf, resolveTask, taskJobs } from "./resolve-tasks.ts";
 import { Sweep, type Jobs } from "./sweep.ts";
 
-const forSends = { retry: "redeliver", discard: "discard" } as const;
 const forSinks = { retry: "resend", discard: "discard" } as const;
 
 /**
@@ -37,6 +37,10 @@ export async function resolveFailed(
   checkConfirmed(request, view.count);
   const sweep = new Sweep(node, view.count);
   sweep.note(...uncoveredNotes(view));
+  const forSends = {
+    retry: isForced(request) ? "force" : "redeliver",
+    discard: "discard",
+  } as const;
   // Sinks come first, because the other work may give them new messages.
   const series: Jobs[] = [];
   if (query.hasMessages && !query.isNarrow) series.push(messageJobs(sweep, query.target, action));
@@ -69,8 +73,9 @@ async function resolveOne(
     given.delete("countMax");
     given.set("id", id.slice(taskIdPrefix.length));
     await resolveTask(node, { ...request, query: String(given) }, action);
-  } else if (action === "retry") await node.redeliver(key, id);
-  else await node.discardFailed(key, id);
+  } else if (action === "discard") await node.discardFailed(key, id);
+  else if (isForced(request)) await node.parts.caller.change(key, forceRedeliverOperation, id);
+  else await node.redeliver(key, id);
   return 1;
 }
 

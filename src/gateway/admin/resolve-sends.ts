@@ -45,8 +45,9 @@ function jobOf(sweep: Sweep, key: EntityName, { action, filter }: Order): Job {
       const { ids, hasMore } = result;
       until = result.until;
       sweep.counts.count += ids.length;
-      if (!hasMore) return "done";
-      return ids.length > 0 ? "more" : "full";
+      if (hasMore) return ids.length > 0 ? "more" : "full";
+      sweep.counts.needForceCount += result.needForceCount;
+      return "done";
     },
   };
 }

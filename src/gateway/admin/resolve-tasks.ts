@@ -51,11 +51,13 @@ export async function resolveTask(
   throw new LatticeError(code, `task ${quote(task.id)}: ${refusals[result]}${warning}`);
 }
 
-export function operationOf({ query }: AdmittedRequest, action: TaskAction): string {
+export function operationOf(request: AdmittedRequest, action: TaskAction): string {
   if (action === "discard") return discardTaskOperation;
-  return new URLSearchParams(query).get("force") === "true"
-    ? forceRetryTaskOperation
-    : retryTaskOperation;
+  return isForced(request) ? forceRetryTaskOperation : retryTaskOperation;
+}
+
+export function isForced({ query }: AdmittedRequest): boolean {
+  return new URLSearchParams(query).get("force") === "true";
 }
 
 function resolve(node: LatticeNode, task: ListedTaskView, operation: string): Promise<Resolution> {

@@ -1,6 +1,7 @@
 /** Builds one list from the failed sends, the failed tasks and the messages that sinks have set aside. */
 import { checkKnownNames } from "../../definition/checks/known-names.ts";
 import { handlerOf } from "../../features/failed-sends/send-filter.ts";
+import { isOfEarlierRun } from "../../model/earlier-runs.ts";
 import { entityName } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
@@ -88,7 +89,8 @@ async function callsOf(node: LatticeNode, { principal, calls, limit }: FailedQue
     const { sender: key, operation, message, ...rest } = send;
     const name = handlerOf(operation);
     const reason = message && withoutLabel(message, `${send.target} ${operation}`);
-    return { cursor, item: { kind, key, count: 1, name, ...rest, message: reason } };
+    const force = isOfEarlierRun(send) && { needsForce: true };
+    return { cursor, item: { kind, key, count: 1, name, ...rest, message: reason, ...force } };
   });
   return { ...nothing, ...view, droppedCount, entries };
 }

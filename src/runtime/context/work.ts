@@ -18,13 +18,22 @@ import { idOf } from "./id-of.ts";
 
 export type WorkName = Pick<CallName, "caller" | "number">;
 
-export interface Work extends WorkName {
+/** What the retries of failed work have changed about it. */
+export interface Retried {
   /** What the `ctx.callId` of the work's own handler is made from, if that is not its present call. */
   readonly origin?: Trigger["identity"] | undefined;
   /** Whether an operator has forced the work to run, although an earlier version may have done a part of it. */
   readonly isForced?: boolean | undefined;
 }
 
+export type Work = WorkName & Retried;
+
+/** A trigger that keeps its name in a retry needs no alias, and says by itself what has changed. */
+export interface RetriedTrigger extends Trigger {
+  readonly retried?: Retried | undefined;
+}
+
+/** The result of an alias record. Version 0.8.0 has stored only the first two fields. */
 type StoredWork = readonly [
   caller: string,
   number: number,
@@ -50,8 +59,9 @@ export function hasName({ request }: Turn): boolean {
 
 /** Returns the work of a turn that has begun. */
 export function workOf({ name, request: { trigger, metadata }, draft }: Turn): Work {
-  if (trigger !== undefined) return workUnder(nameOfTrigger(name, trigger), draft!.entity);
-  return metadata.outbox ? workUnder(metadata, draft!.entity) : metadata;
+  if (trigger === undefined) return metadata.outbox ? workUnder(metadata, draft!.entity) : metadata;
+  const { retried }: RetriedTrigger = trigger;
+  return { ...workUnder(nameOfTrigger(name, trigger), draft!.entity), ...retried };
 }
 
 /** Returns the work that a key's send or trigger belongs to. */

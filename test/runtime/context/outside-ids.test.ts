@@ -1,134 +1,86 @@
-/** A callee that has shown its `ctx.callId` to an outside service gets the same id in every run. */
+/** `ctx.callId` is the same in every run and retry, unless an operator retries a handler that has itself refused. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { account, callers, callIds, gateway, openShop, type Context } from "./shop.ts";
+import { begin, gateway, kinds, type Context } from "./shop.ts";
 
-const charges = {
-  "the time in its input": (ctx: Context) => ctx.get(gateway, "g").charge(ctx.now()),
-  "a random key": (ctx: Context) => ctx.get(gateway, String(ctx.random())).charge(0),
-  "a caller in between": (ctx: Context) => ctx.get(gateway, "front").pass("g"),
-};
+/** Calls through another key, and with the time in the input. */
+const charge = (ctx: Context) => ctx.get(gateway, "front").pass("g");
 
-for (const [what, charge] of Object.entries(charges)) {
-  for (const nodes of [1, 3]) {
-    test(`a call with ${what} keeps its id after a missed deadline (${nodes} nodes)`, async (t) => {
-      const work = async (ctx: Context) => {
-        await charge(ctx);
-        if (callIds.length < 3) await ctx.sleep(10_000);
-      };
-      const shop = await openShop(t, work, nodes);
-      await shop.run("timer");
-      await shop.cluster.advance(30_000);
-      assert.deepEqual([callIds.length, new Set(callIds).size], [3, 1]);
-    });
-  }
+/** Charges in each run, and then ends as the list says. A run beyond the list succeeds. */
+function ending(...ends: ("throws" | "refuses")[]) {
+  return async (ctx: Context, run: number): Promise<void> => {
+    await charge(ctx);
+    if (ends[run - 1] === "throws") throw new Error("no mail");
+    if (ends[run - 1] === "refuses") ctx.fail("failed_precondition", "declined");
+  };
+}
 
-  test(`a call with ${what} keeps its id after a crash`, async (t) => {
-    const work = async (ctx: Context) => {
+for (const kind of kinds) {
+  test(`${kind}: the retries after a bug keep all ids, and take effect once`, async (t) => {
+    const work = await begin(t, kind, ending("throws", "throws"));
+    await work.retry(2);
+    assert.deepEqual(work.ids(), { own: "aaa", called: "aaa" });
+    assert.equal(await work.cluster.client.get("gateway", "g").count(), 1);
+  });
+
+  test(`${kind}: the retries after a refusal of a called handler keep all ids`, async (t) => {
+    const work = await begin(t, kind, (ctx) => ctx.get(gateway, "g").decline());
+    await work.retry(2);
+    assert.deepEqual(work.ids(), { own: "aaa", called: "aaa" });
+  });
+}
+
+for (const kind of kinds.filter((each) => each !== "idempotency key")) {
+  test(`${kind}: the runs after a missed deadline keep all ids`, async (t) => {
+    const work = await begin(t, kind, async (ctx, run) => {
       await charge(ctx);
-      await ctx.sleep(3_000);
-    };
-    const shop = await openShop(t, work, 3);
-    await shop.run("send");
-    shop.cluster.crash(shop.cluster.primaryOf("order", "o"));
-    await shop.cluster.advance(30_000);
-    assert.deepEqual([callIds.length, new Set(callIds).size], [2, 1]);
-  });
-
-  for (const caller of callers) {
-    test(`a call with ${what} keeps its id in the retries of a ${caller}, unless an operator begins them`, async (t) => {
-      const shop = await openShop(t, async (ctx) => {
-        await ctx.get(account, "fee").take();
-        await charge(ctx);
-        if (callIds.length < 3) throw new Error("no mail");
-      });
-      await shop.run(caller);
-      await shop.retry(caller);
-      await shop.retry(caller);
-      const idCount = caller === "send" || caller === "timer" ? 3 : 1;
-      assert.deepEqual([callIds.length, new Set(callIds).size], [3, idCount]);
-      assert.deepEqual(await shop.entries("fee"), [1]);
+      if (run < 3) await ctx.sleep(10_000);
     });
-  }
-}
-
-for (const nodes of [1, 3]) {
-  test(`a call that misses its own deadline keeps its id (${nodes} nodes)`, async (t) => {
-    const work = (ctx: Context) => ctx.get(gateway, "slow").hang(ctx.now());
-    const shop = await openShop(t, work, nodes);
-    await shop.run("timer");
-    await shop.cluster.advance(30_000);
-    assert.deepEqual([callIds.length, new Set(callIds).size], [3, 1]);
+    await work.cluster.advance(60_000);
+    assert.deepEqual(work.ids(), { own: "aaa", called: "aaa" });
   });
 }
 
-test("a retry gets a new time if the call's input does not contain it", async (t) => {
-  const times: number[] = [];
-  const shop = await openShop(t, async (ctx) => {
-    times.push(ctx.now());
-    await ctx.get(gateway, "g").charge(0);
-    if (times.length === 1) throw new Error("too early");
-  });
-  await shop.run("idempotency key");
-  await shop.retry("idempotency key");
-  assert.deepEqual([times.length, new Set(times).size, new Set(callIds).size], [2, 2, 1]);
-});
-
-test("a call keeps its id although the retry first makes an undone call again", async (t) => {
-  const shop = await openShop(t, async (ctx) => {
-    const at = ctx.now();
-    await ctx.get(account, "stock").take();
-    try {
-      await ctx.get(gateway, "slow").hang(at);
-    } catch (error) {
-      await ctx.get(account, "stock").close(false);
-      throw error;
-    }
-  });
-  await shop.run("send");
-  await shop.cluster.advance(30_000);
-  assert.deepEqual([callIds.length, new Set(callIds).size], [3, 1]);
-});
-
-for (const caller of callers) {
-  test(`the retry of a ${caller} gets a new time if the callee has refused the old one`, async (t) => {
-    const times: number[] = [];
-    const shop = await openShop(t, (ctx) => {
-      times.push(ctx.now());
-      return ctx.get(account, "to").add(times.at(-1)!);
-    });
-    await shop.close("to");
-    await shop.run(caller);
-    await shop.close("to", false);
-    await shop.retry(caller);
-    assert.ok((await shop.entries("to"))[0]! > times[0]!);
+for (const kind of ["send", "statelessSend", "event", "task"] as const) {
+  test(`${kind}: each retry after its own refusal gives only that handler a new id`, async (t) => {
+    const work = await begin(t, kind, ending("refuses", "refuses", "throws"));
+    await work.retry(3);
+    assert.deepEqual(work.ids(), { own: "abcc", called: "aaaa" });
   });
 }
 
-test("an operator's retry of a timer without effects gets a new time", async (t) => {
-  const shop = await openShop(t, async (ctx) => {
-    await ctx.get(gateway, "g").charge(ctx.now());
-    if (callIds.length === 1) throw new Error("no mail");
+for (const kind of ["task"] as const) {
+  test(`${kind}: a refusal after a bug gives the next retry a new id too`, async (t) => {
+    const work = await begin(t, kind, ending("throws", "refuses", "refuses", "throws"));
+    await work.retry(4);
+    assert.deepEqual(work.ids(), { own: "aabcc", called: "aaaaa" });
   });
-  await shop.run("timer");
-  await shop.retry("timer");
-  assert.deepEqual([callIds.length, new Set(callIds).size], [2, 2]);
+}
+
+test("an idempotency key gives the same id after a refusal", async (t) => {
+  const work = await begin(t, "idempotency key", ending("refuses", "refuses"));
+  await work.retry(2);
+  assert.deepEqual(work.ids(), { own: "aaa", called: "aaa" });
 });
 
-test("a timer's id stays in a retry that gets past a call that had failed", async (t) => {
-  const ids: string[] = [];
-  const shop = await openShop(t, async (ctx) => {
-    ids.push(ctx.schedule("work", { inMs: 3_600_000 }));
-    await ctx
-      .get(account, "cache")
-      .add(1)
-      .catch(() => undefined);
-    await ctx.get(account, ids.at(-1)!).add(1);
-    if (ids.length === 1) throw new Error("no mail");
-  });
-  await shop.close("cache");
-  await shop.run("idempotency key");
-  await shop.close("cache", false);
-  await shop.retry("idempotency key");
-  assert.deepEqual([new Set(ids).size, await shop.entries(ids[0]!)], [1, [1]]);
+test("the run after a crash keeps all ids", async (t) => {
+  const slowly = (ctx: Context) => charge(ctx).then(() => ctx.sleep(3_000));
+  const { cluster, ids } = await begin(t, "timer", slowly, 3);
+  cluster.crash(cluster.primaryOf("order", "o"));
+  await cluster.advance(30_000);
+  assert.deepEqual(ids(), { own: "aa", called: "aa" });
+});
+
+test("a called handler that misses its own deadline keeps its id", async (t) => {
+  const work = await begin(t, "timer", (ctx) => ctx.get(gateway, "g").hang(ctx.now()), 3);
+  await work.cluster.advance(30_000);
+  assert.equal(work.ids().called, "aaa");
+});
+
+test("two equal calls of one run have different ids, which a retry keeps", async (t) => {
+  const work = await begin(t, "send", (ctx, run) =>
+    charge(ctx).then(() => ending("throws")(ctx, run)),
+  );
+  await work.retry(1);
+  assert.equal(work.ids().called, "abab");
 });

@@ -1,127 +1,129 @@
-/** Handlers whose code a test supplies, and the keys that they call. */
+/** Runs the code of a test as each kind of work, and retries it. */
 import type { TestContext } from "node:test";
-import { crdt, defineFunction, transaction, type HandlerContext } from "../../../src/entry/main.ts";
+import {
+  crdt,
+  defineFunction,
+  event,
+  on,
+  transaction,
+  type HandlerContext,
+} from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
-const state = { results: crdt.list<string>() };
-export type Context = HandlerContext<typeof state>;
+const state = { count: crdt.counter() };
+export type Context = Pick<HandlerContext<typeof state>, "get" | "now" | "sleep" | "fail">;
 
-/** The `ctx.callId` of every run of `account.add` and of the gateway, as an outside service would see them. */
-export const callIds: string[] = [];
+/** The `ctx.callId` of every run of the work's own handler, and of the gateway. */
+const ids = { own: [] as string[], called: [] as string[] };
 
-const rules = defineFunction({ handlers: { allows: (_, isClosed: boolean) => !isClosed } });
-
-export const account = defineFunction({
-  state: { entries: crdt.list<number>(), isClosed: crdt.register(false) },
-  handlers: {
-    add(ctx, amount: number) {
-      callIds.push(ctx.callId!);
-      if (ctx.state.isClosed.value) ctx.fail("failed_precondition", "closed", { key: ctx.key });
-      ctx.state.entries.push(amount);
-    },
-    /** Says no instead of refusing. */
-    take(ctx) {
-      if (!ctx.state.isClosed.value) ctx.state.entries.push(1);
-      return !ctx.state.isClosed.value;
-    },
-    /** Charges a fee, and then passes the amount on. */
-    async relay(ctx, to: string): Promise<void> {
-      await ctx.get(account, "fees").add(1);
-      await ctx.get(account, to).add(1);
-    },
-    consult: (ctx): Promise<boolean> => ctx.get(rules, "r").allows(ctx.state.isClosed.value),
-    close: (ctx, isClosed: boolean) => ctx.state.isClosed.set(isClosed),
-  },
-  queries: { entries: (ctx) => ctx.state.entries.toArray() },
-});
-
-/** Calls an outside service, and changes no state. */
+/** Calls an outside service. */
 export const gateway = defineFunction({
   deadlineMs: 1_000,
   state,
   handlers: {
-    charge: (ctx, _at: number): void => void callIds.push(ctx.callId!),
+    charge(ctx, _at: number): void {
+      ids.called.push(ctx.callId!);
+      ctx.state.count.add(1);
+    },
+    decline(ctx): void {
+      ids.called.push(ctx.callId!);
+      ctx.fail("failed_precondition", "declined");
+    },
     /** Misses its deadline twice. */
     async hang(ctx, _at: number): Promise<void> {
-      if (callIds.push(ctx.callId!) < 3) await ctx.sleep(2_000);
+      if (ids.called.push(ctx.callId!) < 3) await ctx.sleep(2_000);
     },
     pass: (ctx, to: string): Promise<void> => ctx.get(gateway, to).charge(ctx.now()),
   },
+  queries: { count: (ctx) => ctx.state.count.value },
 });
 
-/** Misses its deadline every time. */
-export const sloth = defineFunction({
-  deadlineMs: 200,
+/** @param run counts the runs of the work, from 1 */
+type Work = (ctx: Context, run: number) => Promise<void>;
+let current: Work;
+
+function work(ctx: Context & { readonly callId: string | undefined }): Promise<void> {
+  return current(ctx, ids.own.push(ctx.callId!));
+}
+
+const bell = defineFunction({
   state,
-  handlers: { nap: (ctx) => ctx.sleep(1_000) },
+  events: { rung: event<string>() },
+  handlers: { ring: (ctx, to: string): void => void ctx.emit("rung", to) },
 });
 
-export const till = defineFunction({
-  handlers: { take: transaction((ctx, key: string) => ctx.get(account, key).take()) },
-});
-
-type Work = (ctx: Context, input: number) => Promise<unknown>;
-let current: Work = () => Promise.resolve();
+const clerk = defineFunction({ deadlineMs: 5_000, handlers: { work: (ctx) => work(ctx) } });
 
 const order = defineFunction({
   deadlineMs: 5_000,
   state,
-  tasks: { call: (task) => task.call("work", "work", 0), idle: () => undefined },
+  follows: [on(bell.events.rung, (to) => to, "work")],
+  tasks: { call: (task) => task.call("work"), idle: () => undefined },
   handlers: {
-    async work(ctx, input: number): Promise<void> {
-      ctx.state.results.push(JSON.stringify((await current(ctx, input)) ?? null));
-    },
-    async ended(ctx): Promise<void> {
-      ctx.state.results.push(JSON.stringify((await current(ctx, 0)) ?? null));
-    },
-    timer: (ctx): void => void ctx.schedule("work", { inMs: 0, id: "it" }, 0),
-    send: (ctx, input: number): void => ctx.send(order, ctx.key).work(input),
+    work: (ctx): Promise<void> => work(ctx),
+    wrapped: transaction((ctx): Promise<void> => work(ctx)),
+    timer: (ctx): void => void ctx.schedule("work", { inMs: 0 }),
+    send: (ctx): void => ctx.send(order, "other").work(),
+    wrappedSend: (ctx): void => ctx.send(order, "other").wrapped(),
+    statelessSend: (ctx): void => ctx.send(clerk, "c").work(),
+    event: (ctx): void => ctx.send(bell, "door").ring(ctx.key),
     task: (ctx): void => void ctx.start("call", null, { id: "it" }),
-    onEnd: (ctx): void => void ctx.start("idle", null, { id: "it", onEnd: "ended" }),
-    retry: (ctx): void => void ctx.retryTask("it", { force: true }),
+    onEnd: (ctx): void => void ctx.start("idle", null, { id: "it", onEnd: "work" }),
+    expiry(ctx): void {
+      ctx.state.count.add(1);
+      ctx.expireIn(1);
+    },
+    retry: (ctx): void => void ctx.retryTask("it"),
   },
-  queries: { results: (ctx) => ctx.state.results.toArray() },
+  onExpire: (ctx): Promise<void> => work(ctx),
 });
 
-export const callers = ["idempotency key", "send", "timer", "task", "onEnd"] as const;
-export type Caller = (typeof callers)[number];
+export const kinds = [
+  "idempotency key",
+  "send",
+  "wrappedSend",
+  "statelessSend",
+  "event",
+  "timer",
+  "expiry",
+  "task",
+  "onEnd",
+] as const;
+export type Kind = (typeof kinds)[number];
 
-export async function openShop(t: TestContext, work: Work, nodes = 1) {
-  current = work;
-  callIds.length = 0;
-  const functions = { account, gateway, order, rules, sloth, till };
+/** Begins the work, and gives it two seconds. */
+export async function begin(t: TestContext, kind: Kind, code: Work, nodes = 1) {
+  current = code;
+  ids.own.length = ids.called.length = 0;
+  const functions = { bell, clerk, gateway, order };
   const cluster = await createTestCluster({ functions, nodes, partitions: 4 });
   t.after(() => cluster.close());
   const handle = cluster.client.get("order", "o");
-  const begin = async (caller: Caller): Promise<void> => {
-    if (caller === "send") await handle.send(0);
-    else if (caller !== "idempotency key") await handle[caller]();
-    else
-      await handle
-        .with({ idempotencyKey: "k" })
-        .work(0)
-        .catch(() => undefined);
-  };
-  const failedSends = () => cluster.nodes.flatMap((node) => node.failedSends());
+  const call = () =>
+    handle
+      .with({ idempotencyKey: "k" })
+      .work()
+      .catch(() => undefined);
+  await (kind === "idempotency key" ? call() : handle[kind]());
+  await cluster.advance(2_000);
   return {
     cluster,
-    handle,
-    failedSends,
-    entries: (key: string) => cluster.client.get("account", key).entries(),
-    close: (key: string, isClosed = true) => cluster.client.get("account", key).close(isClosed),
-    results: async () => (await handle.results()).map((text): unknown => JSON.parse(text)),
-    /** Begins the work, and waits until it has ended. */
-    async run(caller: Caller): Promise<void> {
-      await begin(caller);
-      await cluster.advance(2_000);
-    },
-    /** Retries the work after a failure, in the way that its caller has. */
-    async retry(caller: Caller): Promise<void> {
-      if (caller === "idempotency key") await begin(caller);
-      else if (caller === "task" || caller === "onEnd") await handle.retry();
-      else
-        for (const { sender, id } of failedSends()) await cluster.nodes[0]!.redeliver(sender, id);
-      await cluster.advance(5_000);
+    /** Returns the ids so far as letters, so that "aab" means that the third run had a new one. */
+    ids: () => ({ own: lettersOf(ids.own), called: lettersOf(ids.called) }),
+    /** Retries the work after each of its failures, in the way that its kind has. */
+    async retry(count: number): Promise<void> {
+      for (let done = 0; done < count; done++) {
+        if (kind === "idempotency key") await call();
+        else if (kind === "task" || kind === "onEnd") await handle.retry();
+        for (const node of cluster.nodes)
+          for (const { sender, id } of node.failedSends()) await node.redeliver(sender, id);
+        await cluster.advance(60_000);
+      }
     },
   };
+}
+
+function lettersOf(all: readonly (string | undefined)[]): string {
+  const distinct = [...new Set(all)];
+  return all.map((id) => (id === undefined ? "-" : "abcdefgh"[distinct.indexOf(id)])).join("");
 }
