@@ -95,7 +95,7 @@ for (const version of ["0.7.0", "0.8.0"]) {
   const killed = ["timer", "send", "task"];
 
   test(`the work that ${version} was killed in fails, and is done again only by force`, async (t) => {
-    const { node, ids, oldIds, entries, failed, listed } = await openReruns(t, version);
+    const { node, ids, entries, failed, listed } = await openReruns(t, version);
     const items = await listed(4);
     for (const work of killed) {
       const { key, id } = items[`order/${work}`]!;

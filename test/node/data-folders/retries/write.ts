@@ -9,6 +9,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import type * as Main from "latticework";
 import type * as NodeEntry from "latticework/node";
+import { freePorts } from "../../../../scripts/cluster/free-ports.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
 import { runCli } from "../../../cli/cli-process.ts";
 import { functionsOf, killedWork, nodeOptions } from "./functions.ts";
@@ -23,8 +24,10 @@ const main = (await import(entry("main.js"))) as typeof Main;
 const { startNode } = (await import(entry("node.js"))) as typeof NodeEntry;
 
 const charges: Record<string, string> = {};
+const [port = 0] = await freePorts(1, 23_400);
 const node = await startNode({
   ...nodeOptions,
+  listen: { port },
   functions: functionsOf(main, { stage, see: (name, id) => (charges[name] = id) }),
   dataDir: path.join(folder, "data-folder"),
   // Nobody listens at this address, so a node that opens the sample finds no member.
@@ -46,16 +49,8 @@ void order("queued").block();
 await until("the target is blocked", 30_000, () => "block" in charges);
 if (stage === "0.8.0") await node.redeliver("order/desk", failedOf("desk")!.id);
 else {
-  const { how } = await runCli([
-    "failed",
-    "--retry",
-    "--all",
-    "--force",
-    "--yes",
-    "--node",
-    node.address,
-  ]);
-  assert.equal(how, 0);
+  const words = `failed --retry --all --force --yes --node ws://127.0.0.1:${port}`;
+  assert.equal((await runCli(words.split(" "))).how, 0);
   await until(
     "the timer is declined",
     30_000,
