@@ -49,7 +49,7 @@ function work(ctx: Context & { readonly callId: string | undefined }): Promise<v
 const bell = defineFunction({
   state,
   events: { rung: event<string>() },
-  handlers: { ring: (ctx, to: string): void => void ctx.emit("rung", to) },
+  handlers: { ring: (ctx, to: string): void => ctx.emit("rung", to) },
 });
 
 const clerk = defineFunction({ deadlineMs: 5_000, handlers: { work: (ctx) => work(ctx) } });

@@ -21,7 +21,7 @@ export function functionsOf(main: typeof Main, { stage, see }: World) {
   const account = define({
     state,
     handlers: {
-      add: (ctx, amount: number): void => void ctx.state.entries.push(amount),
+      add: (ctx, amount: number): void => ctx.state.entries.push(amount),
       async pay(ctx): Promise<void> {
         see(`account/${ctx.key}`, ctx.callId!);
         if (stage !== "today") await new Promise(() => 0);
@@ -39,7 +39,7 @@ export function functionsOf(main: typeof Main, { stage, see }: World) {
   const bell = define({
     state,
     events: { rung: event<string>() },
-    handlers: { ring: (ctx, to: string): void => void ctx.emit("rung", to) },
+    handlers: { ring: (ctx, to: string): void => ctx.emit("rung", to) },
   });
   const order = define({
     state,
