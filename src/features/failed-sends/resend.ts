@@ -9,7 +9,7 @@ import { originOf } from "../../runtime/context/call-id.ts";
 import { recordAlias, workUnder } from "../../runtime/context/work.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-import { type TurnServices } from "../../runtime/turns/turn-services.ts";
+import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { FailedSend } from "../../state/envelope/failed-sends.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";

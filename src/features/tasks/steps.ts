@@ -343,9 +343,7 @@ class Execution {
     if (this.#run.isOver || this.#isCut) return;
     const { name, promise } = step;
     const error = outcome.state === "failed" ? stepError(outcome.error, outcome.cause) : undefined;
-    if (error) this.#trace.noteFailed(name, error);
-    // Code that caught this error would take it that the call has had no effect.
-    if (isHalfDone(outcome)) this.#failWith(errorOf(error!), error);
+    if (error) this.#noteFailed(name, outcome, error);
     if (this.#hasFailed) return;
     if (kind === "work" && !this.#steps.hasReturned) this.#trace.noteWorkEnded(name);
     if (this.#steps.hasLostRace(name)) this.#owed.delete(name);
@@ -362,6 +360,12 @@ class Execution {
       this.#unhandled.noteDelivery({ step });
       promise.resolve(withBuffers(decoded(outcome.result), outcome.buffers));
     });
+  }
+
+  #noteFailed(name: string, outcome: Outcome, error: LatticeError): void {
+    this.#trace.noteFailed(name, error);
+    // Code that caught this error would assume that the call has had no effect.
+    if (isHalfDone(outcome)) this.#failWith(errorOf(error), error);
   }
 
   #reject(delivery: Delivery & { readonly step: Asked }): void {
