@@ -38,6 +38,8 @@ import {
   checkName,
   decoded,
   encoded,
+  forgottenMax,
+  isHalfDone,
   isOutcome,
   type Failure,
   type OpenStep,
@@ -64,8 +66,6 @@ const awaitCure = "await every step, and use Promise.all(list.map(...)) instead 
 /** How long the end of a task waits for steps that run beside a failure, or may have lost a race. */
 const graceMs = 5_000;
 const loggedStepsMax = 20;
-/** How many forgotten steps a failure lists for the retry to wait for. */
-const forgottenMax = 256;
 const callForms = "write task.call(handler, { input }) or task.call(name, handler, input)";
 
 type Body = (step: Step) => unknown;
@@ -343,7 +343,7 @@ class Execution {
     if (this.#run.isOver || this.#isCut) return;
     const { name, promise } = step;
     const error = outcome.state === "failed" ? stepError(outcome.error, outcome.cause) : undefined;
-    if (error) this.#trace.noteFailed(name, error);
+    if (error) this.#noteFailed(name, outcome, error);
     if (this.#hasFailed) return;
     if (kind === "work" && !this.#steps.hasReturned) this.#trace.noteWorkEnded(name);
     if (this.#steps.hasLostRace(name)) this.#owed.delete(name);
@@ -360,6 +360,12 @@ class Execution {
       this.#unhandled.noteDelivery({ step });
       promise.resolve(withBuffers(decoded(outcome.result), outcome.buffers));
     });
+  }
+
+  #noteFailed(name: string, outcome: Outcome, error: LatticeError): void {
+    this.#trace.noteFailed(name, error);
+    // Code that caught this error would assume that the call has had no effect.
+    if (isHalfDone(outcome)) this.#failWith(errorOf(error), error);
   }
 
   #reject(delivery: Delivery & { readonly step: Asked }): void {
@@ -603,7 +609,7 @@ class Execution {
     const call = { name, handler, principal, input: encoded(given, "input"), ...run.name };
     if (run.isLeaving) return never();
     return run.active(async () => {
-      // The handler may act on other keys before it commits, so no replay may differ up to here.
+      // The handler may act outside the cluster before it commits, so no replay may differ up to here.
       await run.committed();
       this.#steps.noteBegun(name);
       const timeoutMs = Math.min(limits.deadlineMsMax, settings.deadlineMs + requestTimeoutMs);
