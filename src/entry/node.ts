@@ -158,8 +158,9 @@ export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDispo
    * Retries a call listed by `failedSends`, queuing it behind its sender's other calls. It takes
    * effect once, however often and on whichever node you call this.
    * @param sender `function/key`
-   * @throws LatticeError `not_found` if there is no such call (any more), `overloaded` if the
-   *   sender's outbox is full, `unavailable` or `deadline_exceeded` if no primary could be reached
+   * @throws LatticeError `not_found` if there is no such call (any more), `failed_precondition`
+   *   if it needs force, `overloaded` if the sender's outbox is full,
+   *   `unavailable` or `deadline_exceeded` if no primary could be reached
    */
   redeliver(sender: string, id: string): Promise<void>;
   /**

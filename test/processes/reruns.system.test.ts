@@ -186,6 +186,15 @@ test("the forced retries that 0.9.0 was killed in finish once, with the ids that
   assertSameIds(ids, oldIds, [...killedKeys, "order/queued"]);
 });
 
+test("a failed timer whose retry 0.9.0 has stored as refused gets a new id in its next retry", async (t) => {
+  const { node, ids, oldIds, listed } = await openRetries(t, "0.9.0");
+  const { key, id, code } = (await listed(1))["order/declined"]!;
+  assert.equal(code, "failed_precondition");
+  await node.redeliver(key, id);
+  await until("it runs", patienceMs, () => key in ids);
+  assert.notEqual(ids[key], oldIds[key]);
+});
+
 test("the tasks that 0.7.0 has left pending, running and ending finish once", async (t) => {
   const attempts: string[] = [];
   const functions = staged.functionsOf(main, (key, attempt) => attempts.push(`${key} ${attempt}`));

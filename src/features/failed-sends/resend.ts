@@ -31,7 +31,7 @@ type Announcement = readonly [
 /** Returns the sends that a retry takes, the last of which is the call itself. */
 export function sendsOfRetry(draft: Draft, failed: FailedSend): SendRequest[] {
   const { functionName, key, writer, number, principal = "" } = failed;
-  const isRefusal = failed.failedAt === undefined;
+  const isRefusal = failed.failedAt === undefined || failed.isRefusal === true;
   const announcement: Announcement = [
     outboxCaller(draft.entity.name, writer),
     number,

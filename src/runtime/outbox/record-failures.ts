@@ -28,7 +28,7 @@ export function recordFailures(draft: Draft, failed: readonly Failure[]): void {
   const refusals = fresh.filter(isRoutine);
   const accidents = fresh.filter((failure) => !isRoutine(failure));
   for (const { entry, error } of refusals) draft.failSent(entry, error);
-  for (const { entry, error } of accidents) draft.parkSent(entry, error);
+  for (const { entry, error } of accidents) draft.parkSent(entry, error, isDeliberate(error));
   makeRoomFor(
     draft,
     accidents.map(({ entry }) => entry),

@@ -118,8 +118,8 @@ export class EnvelopeDraft {
     this.confirm([id]);
   }
 
-  park({ writer, number }: SendId, { failedAt, code, message }: SendFailure): void {
-    this.#add({ type: "park", writer, number, failedAt, code, message });
+  park({ writer, number }: SendId, failure: SendFailure): void {
+    this.#add({ type: "park", writer, number, ...failure });
   }
 
   writeLedger(id: string, value: Value | undefined): void {

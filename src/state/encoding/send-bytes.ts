@@ -67,15 +67,21 @@ export function readParked(reader: ByteReader): ParkedSends {
   return parked;
 }
 
-export function writeFailure(writer: ByteWriter, { failedAt, code, message }: SendFailure): void {
+/** Stands before the code of a refusal. Versions up to 0.8.0 have not marked refusals. */
+const refusalMark = "!";
+
+export function writeFailure(writer: ByteWriter, failure: SendFailure): void {
+  const { failedAt, code, message, isRefusal } = failure;
   writer.varint(failedAt);
-  writer.string(code);
+  writer.string(isRefusal ? refusalMark + code : code);
   writer.string(message);
 }
 
 export function readFailure(reader: ByteReader): SendFailure {
   const failedAt = reader.varint();
-  return { failedAt, code: scalars.readString(reader), message: scalars.readString(reader) };
+  const [code, message] = [scalars.readString(reader), scalars.readString(reader)];
+  if (!code.startsWith(refusalMark)) return { failedAt, code, message };
+  return { failedAt, code: code.slice(refusalMark.length), message, isRefusal: true };
 }
 
 export function writeLosses(writer: ByteWriter, { total, acknowledged }: Losses): void {

@@ -18,6 +18,8 @@ export const failedSendsMax = 128;
 export interface FailedSend extends TimedSend, SendRequest {
   /** When a parked send failed. The `hybridTime` of such a send is when it was sent. */
   readonly failedAt?: HybridTime;
+  /** Set on a parked send whose handler has refused with `ctx.fail`. */
+  readonly isRefusal?: true;
   readonly code: string;
   readonly message: string;
 }

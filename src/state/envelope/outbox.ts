@@ -125,13 +125,20 @@ export class Outbox {
   }
 
   /** Stops delivering a send and keeps it for an operator, unless it has been removed. */
-  park(id: SendId, { failedAt, code, message }: SendFailure): void {
+  park(id: SendId, { failedAt, code, message, isRefusal }: SendFailure): void {
     const entry = this.get(id) ?? this.#parked.sends.get(id);
     if (entry === undefined) return;
     this.#removePending(id);
     // The input may be a view, which would keep a much larger buffer alive.
     const input = new Uint8Array(entry.input);
-    this.#parked = this.#parked.with({ ...entry, input, failedAt, code, message });
+    this.#parked = this.#parked.with({
+      ...entry,
+      input,
+      failedAt,
+      code,
+      message,
+      ...(isRefusal && { isRefusal }),
+    });
   }
 
   noteLosses(losses: Losses): void {

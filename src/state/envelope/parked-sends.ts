@@ -19,6 +19,8 @@ export interface SendFailure {
   readonly failedAt: HybridTime;
   readonly code: string;
   readonly message: string;
+  /** Set if the handler has refused with `ctx.fail`, so that a retry gets a new `ctx.callId`. */
+  readonly isRefusal?: true;
 }
 
 export type ParkedSend = FailedSend & SendFailure;
@@ -100,5 +102,6 @@ export function parkedBytes({ key, input }: SendRequest): number {
 
 function isBefore(a: SendFailure, b: SendFailure): boolean {
   if (a.failedAt !== b.failedAt) return a.failedAt < b.failedAt;
+  if (a.isRefusal !== b.isRefusal) return a.isRefusal === true;
   return a.code === b.code ? a.message < b.message : a.code < b.code;
 }

@@ -49,7 +49,7 @@ for (const kind of ["send", "statelessSend", "event", "task"] as const) {
   });
 }
 
-for (const kind of ["task"] as const) {
+for (const kind of ["send", "statelessSend", "event", "timer", "expiry", "task"] as const) {
   test(`${kind}: a refusal after a bug gives the next retry a new id too`, async (t) => {
     const work = await begin(t, kind, ending("throws", "refuses", "refuses", "throws"));
     await work.retry(4);
