@@ -295,7 +295,9 @@ export class StoredTask {
 
 /** Whether a call has failed because an earlier version had left it half done. */
 export function isHalfDone(record: StepRecord): boolean {
-  return record.state === "failed" && record.kind === "call" && isOfEarlierRun(record.error);
+  if (record.state !== "failed" || record.kind !== "call") return false;
+  // The message of a refusal may quote anything.
+  return record.isRefusal !== true && isOfEarlierRun(record.error);
 }
 
 export function isOutcome(record: StepRecord | undefined): record is Outcome {
