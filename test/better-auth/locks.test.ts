@@ -17,7 +17,9 @@ test("a session that begins while its user is deleted does not outlive the user"
     for (let count = 0; count < delay; count++) await cluster.client.get("counter", "a").count();
     await adapter
       .create({ model: "session", data: { userId: id, token: id, expiresAt } })
-      .catch((error: { code: string }) => assert.equal(error.code, "failed_precondition"));
+      .catch((error: unknown) =>
+        assert.equal((error as { code: string }).code, "failed_precondition"),
+      );
     await deleted;
     assert.deepEqual(await counts("user", "session"), [0, 0], `after ${delay} queries`);
   }

@@ -26,14 +26,17 @@ export class Conflicts {
     if (report === "entangled") return "serially";
     if (typeof report === "object")
       return (this.#crossing ??= report.crossing) === report.crossing ? undefined : "serially";
-    if (report === "wounded" || report === "spared")
-      this.#woundCount += report === "wounded" ? 1 : -1;
-    else if (report === "waits" || report === "goes on") {
-      this.#waitedMs = this.waitedMs(now);
-      this.#waitingSinceAt = now;
-      this.#waitCount += report === "waits" ? 1 : -1;
-    }
+    if (report === "wounded") this.#woundCount += 1;
+    else if (report === "spared") this.#woundCount -= 1;
+    else if (report === "waits") this.#countWaits(1, now);
+    else if (report === "goes on") this.#countWaits(-1, now);
     // An attempt that waits for no lock cannot be in a cycle.
     return this.#woundCount > 0 && this.isWaiting ? "again" : undefined;
+  }
+
+  #countWaits(change: number, now: number): void {
+    this.#waitedMs = this.waitedMs(now);
+    this.#waitingSinceAt = now;
+    this.#waitCount += change;
   }
 }

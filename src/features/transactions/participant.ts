@@ -124,9 +124,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   #lock(mode: LockMode): boolean {
     const branch = (this.#branch = this.#services.branches.of(this.ticket));
     const { runtime } = this.#services;
-    const isUndone = this.abandoned.length === 0 || branch.abandon(this.abandoned) === true;
-    if (!isUndone || branch.isAbandoned(this.path)) throw locksLost();
-    branch.calls.add(this);
+    this.#join(branch);
     const known = branch.keys.get(this.#address.name);
     if (known?.isBeingRead === true && mode === "shared" && this.#isUsedByCaller(known)) {
       this.#borrowed = known;
@@ -143,6 +141,13 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     if (this.isOfPage && known === undefined) branch.pageKeys.add(key);
     this.#step = this.#enter(key, mode);
     return true;
+  }
+
+  /** Adds the call to its branch, once that has undone the abandoned calls (rule T10). */
+  #join(branch: Branch): void {
+    const isUndone = this.abandoned.length === 0 || branch.abandon(this.abandoned) === true;
+    if (!isUndone || branch.isAbandoned(this.path)) throw locksLost();
+    branch.calls.add(this);
   }
 
   /** Whether a turn that waits for this call has the key, by `ctx.transact`. */

@@ -97,17 +97,18 @@ export function serveRemoteCalls(services: Services): InternalOperation {
       const { id } = call;
       const request = requestOf(values.decode(call.input) as RequestTuple, call);
       let isOver = false as boolean;
-      const end = (message: ReplyMessage | FailureMessage): undefined => {
+      const end = (message: ReplyMessage | FailureMessage): void => {
         isOver = true;
         origin.done(id);
         origin.answer(message);
       };
-      const reply = (answer: PartAnswer): undefined =>
+      const reply = (answer: PartAnswer): void =>
         end({ ...emptyReply(id, self), value: values.encode(tupleOfAnswer(answer)) });
       if (!partitions.isPrimary(address.partition)) {
-        return request.mayGoUnlocked && partitions.isServing(address.partition)
-          ? reply({ type: "unlocked", footprint: noFootprint })
-          : end(failureOf(id, notLed(address.name), self));
+        if (request.mayGoUnlocked && partitions.isServing(address.partition))
+          reply({ type: "unlocked", footprint: noFootprint });
+        else end(failureOf(id, notLed(address.name), self));
+        return undefined;
       }
       const served = services.serve(address, request, reply);
       if (isOver) return undefined;

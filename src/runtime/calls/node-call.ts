@@ -215,19 +215,18 @@ export class NodeCall
   chooseTarget(): NodeId | undefined {
     const { self, serving, routes, links, registry } = this.#services;
     const { partition, tried } = this;
-    if (!this.metadata.outbox && registry.runsAnywhere(this.functionName, this.operation)) {
-      return tried.includes(self) ? undefined : self;
-    }
+    const here = tried.includes(self) ? undefined : self;
+    if (!this.metadata.outbox && registry.runsAnywhere(this.functionName, this.operation))
+      return here;
     if (tried.length === 0 && this.#canRead()) return self;
-    if (serving.isPrimary(partition) && !tried.includes(self)) return self;
+    if (serving.isPrimary(partition) && here !== undefined) return self;
     const usable = (node: NodeId): boolean =>
       !tried.includes(node) && links.link(node) !== undefined;
     const primary = routes.primaryOf(partition);
     if (primary !== "" && usable(primary)) return primary;
     const owner = routes.ownersOf(partition).find(usable);
     if (owner !== undefined) return owner;
-    if (serving.isServing(partition) && !tried.includes(self)) return self;
-    return undefined;
+    return serving.isServing(partition) ? here : undefined;
   }
 
   /** Whether the call is a query that this node can serve without being the primary. */

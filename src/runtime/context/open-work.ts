@@ -163,15 +163,18 @@ export class OpenWork implements HandlerWork {
     this.#isLeft = true;
     const isWrapped = this.#turn.part?.calls.isWrapped === true;
     if (!isWrapped && this.#open.size > 0) this.#stopLosers();
-    let isWhole = await this.#runOut(isWrapped || this.#hasMetError);
+    const hasEnded = await this.#runOut(isWrapped || this.#hasMetError);
     this.#finalCount ??= this.#changesSoFar;
-    if (isWhole && (this.#hasMetError || this.#rejections !== undefined)) {
-      await this.#afterRejections();
-      const isCaught = this.#rejected.every(({ isAwaited }) => isAwaited);
-      isWhole = isCaught && (this.#rejections?.unhandledCount ?? 0) === 0;
-    }
-    if (!isWhole) throw this.#turn.letPass(leftRunning());
+    const mayHaveFailed = this.#hasMetError || this.#rejections !== undefined;
+    if (!hasEnded || (mayHaveFailed && !(await this.#isAllHandled())))
+      throw this.#turn.letPass(leftRunning());
     this.checkUnchanged();
+  }
+
+  async #isAllHandled(): Promise<boolean> {
+    await this.#afterRejections();
+    const isCaught = this.#rejected.every(({ isAwaited }) => isAwaited);
+    return isCaught && (this.#rejections?.unhandledCount ?? 0) === 0;
   }
 
   checkUnchanged(): void {

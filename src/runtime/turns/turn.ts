@@ -14,7 +14,7 @@ import type { Trace } from "../../definition/contexts.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import { type SeenPosition } from "../../model/log-position.ts";
+import type { SeenPosition } from "../../model/log-position.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";

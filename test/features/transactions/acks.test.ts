@@ -10,7 +10,9 @@ test("changes in one partition follow the call's acks, and all others wait for a
   const keysHere = Array.from({ length: 99 }, (_, at) => `k${at}`).filter(
     (key) => s.primaryOf("box", key) === primary,
   );
-  const elsewhere = keysHere.find((key) => partitionOf("box", key, 8) !== partitionOf("box", "{t}a", 8))!;
+  const elsewhere = keysHere.find(
+    (key) => partitionOf("box", key, 8) !== partitionOf("box", "{t}a", 8),
+  )!;
   /** Returns whether a call is answered while the followers stand still. */
   const isAnsweredAlone = async (handler: "run" | "wrapped", other: string, acks: 1 | 2) => {
     const followers = s.ownersOf("box", "{t}a").filter((id) => id !== primary);

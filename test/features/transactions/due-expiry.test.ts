@@ -37,7 +37,10 @@ const guest = defineFunction({
 });
 
 test("a due onExpire runs before a nested call, and stays although the caller refuses", async () => {
-  await using cluster = await createTestCluster({ functions: { shelf, hold, guest }, partitions: 8 });
+  await using cluster = await createTestCluster({
+    functions: { shelf, hold, guest },
+    partitions: 8,
+  });
   const { client } = cluster;
   const primary = cluster.primaryOf("hold", "seat");
   const names = Array.from({ length: 99 }, (_, at) => `k${at}`);
