@@ -100,8 +100,7 @@ exports.layers = {
     builtins: ["*"],
     libraries: ["es-module-lexer", "esbuild", "get-tsconfig"],
   },
-  runtime: { imports: belowRuntime },
-  "runtime/context": { imports: ["platform/node"] },
+  runtime: { imports: [...belowRuntime, "platform/node/sha256", "platform/node/rejections"] },
   /** Of the runtime only what `Runtime` and `Hooks` lead to; of each other, what `featureUses` says. */
   features: {
     imports: [
@@ -116,6 +115,7 @@ exports.layers = {
       ...["runtime/diagnostics/log-throttle", "runtime/diagnostics/advice"],
       "runtime/diagnostics/warn-once",
       "state/envelope/calendar",
+      "platform/node/rejections",
       "features/tasks/step-names",
       // Functions search with the client's code, which needs no connection.
       "client/searcher",
@@ -210,7 +210,6 @@ exports.layers = {
       "transport",
       "transport/node",
       "runtime",
-      "runtime/context",
       "features",
       "features/bucket",
       "features/bucket/stores",

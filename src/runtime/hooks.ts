@@ -18,9 +18,9 @@ import type { CodeSwitch, NextCode, Preparation } from "./registry/next-code.ts"
 import type { RegisteredFunction } from "./registry/registry.ts";
 import type { EntityAddress } from "./turns/entity-address.ts";
 import type { Calls, TurnOutcome } from "./turns/ports.ts";
-import type { OwnCall } from "./turns/turn-request.ts";
 import type { Turn } from "./turns/turn.ts";
 import type { Transactor } from "./turns/transactor.ts";
+import type { Prelude } from "./turns/turn-request.ts";
 
 export interface Hooks extends Partial<Callbacks> {
   /**
@@ -227,18 +227,6 @@ export type Admission =
   /** The turn runs as if the entity were empty. If it writes, it replaces the existing entity. */
   | { readonly type: "empty" }
   | Prelude;
-
-/**
- * A result of the `admit` hook that makes a turn (one run of a handler) wait while another turn
- * runs first on the same entity. The waiting turn then goes through `admit` again, with
- * `hadPrelude` set.
- */
-export interface Prelude {
-  readonly type: "prelude";
-  readonly call: OwnCall;
-  /** Returns the error for the waiting turn if the turn that ran ahead of it fails. */
-  readonly failure: (outcome: TurnOutcome) => LatticeError;
-}
 
 export type CommitCause =
   /** A majority holds the change, and this node leads the entity. */

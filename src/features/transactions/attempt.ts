@@ -16,7 +16,7 @@ import type { TransientMap } from "../../platform/transient-map.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Confirmation } from "../../runtime/turns/ports.ts";
 import { answerMarginMs } from "../../runtime/turns/load-shedder.ts";
-import type { RootPart } from "../../runtime/turns/transactor.ts";
+import type { RootPart } from "../../runtime/turns/transaction-part.ts";
 import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";

@@ -9,7 +9,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { isYounger, type Age } from "../../runtime/turns/age.ts";
 import { EntityQueue, type Locks } from "../../runtime/turns/entity-queue.ts";
 import { allowedOf, KeyLoadShedder } from "../../runtime/turns/key-load-shedder.ts";
-import type { Lock, LockMode } from "../../runtime/turns/transactor.ts";
+import type { Lock, LockMode } from "../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Rank } from "./messages.ts";
 

@@ -5,7 +5,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
-import type { LockMode } from "../../runtime/turns/transactor.ts";
+import type { LockMode } from "../../runtime/turns/transaction-part.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Entity } from "../../state/entity.ts";
 import { locksLost, tooManyWaiting } from "./failures.ts";

@@ -5,7 +5,7 @@
 import { noop } from "../../model/empty.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { LockMode } from "../../runtime/turns/transactor.ts";
+import type { LockMode } from "../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Branch } from "./branch.ts";
 import { locksLost, usedBothWays } from "./failures.ts";

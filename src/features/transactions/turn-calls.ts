@@ -12,7 +12,7 @@ import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { entityOf, isHeld } from "../../runtime/turns/call-chain.ts";
 import { accidental } from "../../runtime/turns/deliberate-refusal.ts";
 import type { Ask, AskEnd, AskRequest } from "../../runtime/turns/ports.ts";
-import type { PartCalls } from "../../runtime/turns/transactor.ts";
+import type { PartCalls } from "../../runtime/turns/transaction-part.ts";
 import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { locksLost, notAwaited } from "./failures.ts";

@@ -14,10 +14,9 @@
 import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import { afterRejections, RejectionWatch } from "../../platform/node/rejections.ts";
-import type { HandlerWork } from "../turns/run-ending.ts";
 import { nothing } from "../turns/turn-failures.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
-import type { Turn } from "../turns/turn.ts";
+import type { HandlerWork, Turn } from "../turns/turn.ts";
 
 /** Work that sleeps again after this many of its sleeps were cut short is taken for an endless loop. */
 const roundsMax = 16;

@@ -11,7 +11,7 @@ import {
   isAsHurried,
   mayShed,
 } from "./load-shedder.ts";
-import type { Lock } from "./transactor.ts";
+import type { Lock } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
 
 /** The weight of the newest interval in the pace. */

@@ -10,7 +10,8 @@ import { labelFor, withSearched, type SeenPosition } from "../../model/log-posit
 import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { sessionLimitWarning, warnOnce } from "../diagnostics/warn-once.ts";
-import type { HookLists, Prelude } from "../hooks.ts";
+import type { HookLists } from "../hooks.ts";
+import type { Prelude } from "./turn-request.ts";
 import type { TurnMeter } from "../metering/turn-meter.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import type { Change } from "./transactor.ts";

@@ -195,3 +195,15 @@ export function isUnattended({ metadata, trigger }: TurnRequest): boolean {
 export function isBackgroundWork(request: TurnRequest): boolean {
   return isUnattended(request) || isBackgroundAsk(request.metadata);
 }
+
+/**
+ * A result of the `admit` hook that makes a turn (one run of a handler) wait while another turn
+ * runs first on the same entity. The waiting turn then goes through `admit` again, with
+ * `hadPrelude` set.
+ */
+export interface Prelude {
+  readonly type: "prelude";
+  readonly call: OwnCall;
+  /** Returns the error for the waiting turn if the turn that ran ahead of it fails. */
+  readonly failure: (outcome: TurnOutcome) => LatticeError;
+}

@@ -24,9 +24,8 @@ import type { Confirmed, CopyStanding, Confirmation } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import { isUnattended, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
-import type { TransactionPart } from "./transactor.ts";
+import type { TransactionPart } from "./transaction-part.ts";
 import { OpenCalls } from "./open-calls.ts";
-import type { HandlerWork } from "./run-ending.ts";
 import { SeenByCalls } from "./seen-by-calls.ts";
 
 export type TurnPhase = "waiting" | "running" | "confirming" | "settled";
@@ -76,6 +75,18 @@ export interface Relayed {
   readonly from: EntityName;
   /** The handler's encoded input, or `undefined` to skip the handler. */
   readonly input: Uint8Array | undefined;
+}
+
+/** The work that a handler has begun with `ctx` (`context/open-work.ts`). */
+export interface HandlerWork {
+  /** Whether nothing is open, and nothing has failed. */
+  readonly isEmpty: boolean;
+  /** Lets the work end that the handler has left behind. Rejects if some of it has failed unnoticed. */
+  finish(): Promise<void>;
+  /** Throws if code has changed anything since the work was finished. */
+  checkUnchanged(): void;
+  /** Notes a change other than a write to the state, such as a send. */
+  changed(): void;
 }
 
 /** Why a turn must not commit. */

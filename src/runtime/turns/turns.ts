@@ -23,7 +23,7 @@ import { TransientMap } from "../../platform/transient-map.ts";
 import type { Trace } from "../../definition/contexts.ts";
 import type { Draft } from "../../state/draft.ts";
 import { reentry, tooDeep } from "./call-chain.ts";
-import type { HookLists, Prelude } from "../hooks.ts";
+import type { HookLists } from "../hooks.ts";
 import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
@@ -47,6 +47,7 @@ import {
   ownTurn,
   resultBytesOf,
   type OwnTurn,
+  type Prelude,
   type QuerySeries,
   type SubmittedTurn,
   type TurnRequest,
@@ -56,7 +57,7 @@ import type { TurnEnds } from "./turn-answers.ts";
 import { TurnRunner } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
 import { isWaitingRoot, KeyLoadShedder } from "./key-load-shedder.ts";
-import type { TransactionPart } from "./transactor.ts";
+import type { TransactionPart } from "./transaction-part.ts";
 import { endRun } from "./run-ending.ts";
 
 /** How long a node with a full backlog works without yielding before it refuses clients' calls. */

@@ -20,7 +20,7 @@ import type {
   SubmittedTurn,
   TurnRequest,
 } from "../../../runtime/turns/turn-request.ts";
-import type { TransactionPart } from "../../../runtime/turns/transactor.ts";
+import type { TransactionPart } from "../../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../../runtime/turns/turn.ts";
 import { copyOf } from "../../../model/copy-value.ts";
 import type { Entity } from "../../../state/entity.ts";
