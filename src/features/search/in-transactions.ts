@@ -43,7 +43,10 @@ export async function searchLocked(
   search: (call: HandleCall) => Promise<unknown>,
 ): Promise<unknown> {
   const { part, operation, deadlineAt } = turn;
-  if (!(part!.isRoot && operation.isQuery)) {
+  const input = call.input as SearchInput;
+  // A partial total must not depend on any one partition, and proves nothing.
+  const isPartial = (input.options as { partial?: boolean }).partial === true;
+  if (!(part!.isRoot && operation.isQuery) && !isPartial) {
     const remainingMs = deadlineAt - runtime.platform.clock.now();
     const { timeoutMs = remainingMs, signal } =
       call.options === usualSearchOptions ? {} : call.options;
@@ -52,7 +55,6 @@ export async function searchLocked(
       signal,
     });
   }
-  const input = call.input as SearchInput;
   const hasQuery = input.type === "page" && runsQuery(input);
   return hasQuery ? pageLocked(turn, runtime, call, search) : search(call);
 }

@@ -7,7 +7,7 @@ import { equalJitterMs, type BackOff } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { checkEnd, withState, writing } from "../../runtime/context/member-checks.ts";
+import { checkEnd, checkOwnShare, withState, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { drawId } from "../../runtime/context/drawing.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -25,9 +25,11 @@ import {
   hasRoom,
   isOutcome,
   taskRecordsAreFull,
+  taskRecordsOf,
   StoredTask,
   viewsOf,
 } from "./stored-task.ts";
+import type { Entity } from "../../state/entity.ts";
 
 /**
  * The operation with which operators cancel a task. It takes the task's id, and returns whether the
@@ -147,12 +149,7 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest, onStart: OnS
   const { id = drawId(turn, runtime, `task ${name}`, isTaken), onEnd = "" } = options;
   const input = encoded(request.input, `the input of the task ${name}`);
   if (options.id !== undefined && underWay(draft, id).length > 0) return id;
-  const tokens = draft.taskRecords.tokens();
-  if (
-    tokens.length >= limits.tasksMax &&
-    StoredTask.all(draft.taskRecords).length >= limits.tasksMax
-  )
-    throw overloaded(turn, `a key may have ${limits.tasksMax} tasks`);
+  if (draft.taskRecords.tokens().length >= limits.tasksMax) checkRoom(turn, runtime);
   reserve(turn, input);
   const { principal } = turn.request.metadata;
   const at = Math.floor(runtime.clusterNow());
@@ -243,6 +240,14 @@ function cancel(tasks: readonly StoredTask[]): boolean {
 function underWay({ taskRecords }: Draft, id: string): StoredTask[] {
   checkName(id, "the id of a task");
   return StoredTask.all(taskRecords).filter((task) => task.start.id === id && !task.isEnding);
+}
+
+function checkRoom(turn: Turn, runtime: Runtime): void {
+  const [count, max] = [StoredTask.all(turn.draft!.taskRecords).length, limits.tasksMax];
+  if (count < max) return;
+  const countOf = (entity: Entity) => StoredTask.all(taskRecordsOf(entity, runtime.expiryNow())).length;
+  checkOwnShare(turn, runtime, { what: "tasks", count, max }, countOf);
+  throw overloaded(turn, `a key may have ${max} tasks`);
 }
 
 function reserve(turn: Turn, { length }: Uint8Array): void {

@@ -19,7 +19,7 @@ import { unconnectedSuffix } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import { drawId } from "../../runtime/context/drawing.ts";
-import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
+import { active, checkEnd, checkOwnShare, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { nextTimeOf } from "../../state/envelope/calendar.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
@@ -77,6 +77,10 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
   const due = dueOf(when, hybridTimeToMs(store.hybridTime(platform.clock.now())), nextTimeOf);
   const { id = drawId(turn, services, `timer ${handler}`, isTaken) } = when;
   checkTimerId(id);
+  if (turn.isCalledPart && !isTaken(id)) {
+    const share = { what: "timers", count: turn.draft!.timers.list().length, max: timersMax };
+    checkOwnShare(turn, services, share, ({ timers }) => timers.length);
+  }
   const input = inputOf(request.input, values);
   const timer = { id, operation: handler, input, ...due };
   if (typeof due.every !== "object") return set(turn, timer);

@@ -34,6 +34,7 @@ import {
   dropRequest,
   prepareRequest,
   type BranchName,
+  type EarlierRun,
   type Report,
   type Preparation,
   type Prepared,
@@ -43,10 +44,11 @@ import { commitAtOnce, fitsOneCommit } from "./one-commit.ts";
 import type { OpenChanges } from "./open-changes.ts";
 import { RootKeys } from "./root-keys.ts";
 import type { Services } from "./services.ts";
-import { TurnCalls, type CallingPart } from "./turn-calls.ts";
+import { guardedWritesOf, TurnCalls, type CallingPart } from "./turn-calls.ts";
 import { leftRunning } from "../../runtime/context/open-work.ts";
 import { Conflicts } from "./conflicts.ts";
-import { notedByEarlierRun } from "./earlier-runs.ts";
+import { earlierRunError } from "../../model/earlier-runs.ts";
+import { earlierRunOf } from "./earlier-runs.ts";
 import type { Holder } from "./key-locks.ts";
 import type { MissedDeadlines } from "./missed-deadlines.ts";
 
@@ -96,6 +98,9 @@ export class Attempt implements RootPart, CallingPart, Holder {
   #lockedFirst: readonly EntityAddress[] = [];
   #isGivingWay = false;
   #isWounded = false;
+  /** Whether a branch has held on for long enough to ask whether the attempt still runs. */
+  #isPolled = false;
+  #earlierRun: EarlierRun | undefined = undefined;
   #conflicts: Conflicts | undefined = undefined;
   /** The keys that have stored an intent. */
   #written: readonly EntityName[] = [];
@@ -118,6 +123,10 @@ export class Attempt implements RootPart, CallingPart, Holder {
 
   get rank(): Ticket {
     return this.ticket;
+  }
+
+  get earlierRun(): EarlierRun {
+    return (this.#earlierRun ??= earlierRunOf(this.#turn));
   }
 
   /** Locks the key of a query, which has no turn in its queue. Returns false if the query must wait. */
@@ -168,6 +177,7 @@ export class Attempt implements RootPart, CallingPart, Holder {
   /** Takes the report of a branch, and returns whether the attempt goes on. */
   hear(report: Report): boolean {
     if (report === "loose") this.calls.doom(leftRunning());
+    this.#isPolled ||= report === "poll";
     if (this.#isGivingWay) return false;
     if (this.#phase !== "calling") return true;
     const { clock, timers } = this.#host.runtime.platform;
@@ -199,19 +209,19 @@ export class Attempt implements RootPart, CallingPart, Holder {
   }
 
   missedDeadline(): LatticeError | undefined {
-    if (this.#phase !== "calling" || !this.calls.holdsKeys) return undefined;
+    if (this.#phase !== "calling" || !this.calls.holdsKeys(this.#isPolled)) return undefined;
     const { runtime, missedDeadlines } = this.#host;
-    return missedDeadlines.note(
-      this.#turn,
-      this.#conflicts?.waitedMs(runtime.platform.clock.now()) ?? 0,
-    );
+    const now = runtime.platform.clock.now();
+    const waitedMs = this.#conflicts?.waitedMs(now) ?? 0;
+    const leftMs = this.#deadlineAt - now;
+    return missedDeadlines.note(this.#turn, { waitedMs, leftMs });
   }
 
   #successor(turn: Turn, isEntangled: boolean): Attempt {
     const run = this.ticket.run + 1;
     const id = attemptIdOf(this.ticket.transaction, run);
     const isSerial = this.ticket.isSerial || isEntangled;
-    const ticket = { ...this.ticket, id, run, isSerial };
+    const ticket = { ...this.ticket, id, run, isSerial, guardedWrites: guardedWritesOf(turn) };
     const next = new Attempt(this.#host, turn, ticket, this.#deadlineAt);
     if (!turn.operation.isQuery)
       next.#lockedFirst = this.#own?.keys.map(({ address }) => address) ?? [];
@@ -221,27 +231,30 @@ export class Attempt implements RootPart, CallingPart, Holder {
   conclude(isSuccess: boolean): Promise<void> | undefined {
     const { calls } = this;
     const { abandoned, searched } = calls.reach;
-    const earlier = calls.failure === undefined ? notedByEarlierRun(this.#turn) : undefined;
-    if (earlier !== undefined) calls.doomForGood(earlier);
-    const commits = isSuccess && earlier === undefined && !this.#turn.operation.isQuery;
+    const reason = this.#reasonToGiveUp(isSuccess);
+    if (reason !== undefined) calls.doomForGood(reason);
+    const commits = isSuccess && reason === undefined && !this.#turn.operation.isQuery;
     const isReady = !commits || abandoned.length + searched.length === 0;
     return isReady
       ? this.#beginToPrepare(commits)
       : this.#settleCalls().then(() => this.#beginToPrepare(calls.failure === undefined));
   }
 
+  /** Returns an error if no further run should follow this one. */
+  #reasonToGiveUp(isSuccess: boolean): LatticeError | undefined {
+    const { failure, hasTimedOutCall } = this.calls;
+    if (failure === undefined && this.earlierRun === "noted") return earlierRunError();
+    return !isSuccess && hasTimedOutCall ? this.missedDeadline() : undefined;
+  }
+
   /** Takes the guards that the attempt's changes need, and has all branches undo its abandoned calls (rules T10, T12). */
   async #settleCalls(): Promise<void> {
     const { requests, platform } = this.#host.runtime;
     const { calls } = this;
-    const { changed, abandoned, branches } = calls.reach;
+    const { abandoned, branches } = calls.reach;
     const turn = this.#turn;
-    const own = [turn, ...(turn.joined ?? [])].filter(({ draft }) => draft!.hasChanges);
     try {
-      await calls.lockGuardsOf([
-        ...changed,
-        ...own.map(({ operation }) => operation.function.name),
-      ]);
+      await calls.lockGuardsOfChanges();
       if (abandoned.length === 0) return;
       const timeoutMs = turn.deadlineAt - platform.clock.now();
       const input = [this.ticket.id, abandoned] as const;

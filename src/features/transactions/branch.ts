@@ -44,6 +44,7 @@ export class Branch implements LockOwner {
   /** How many sweeps have found the branch. */
   sweepCount = 0;
   isDropped = false;
+  hasSlept = false;
   readonly #host: BranchHost;
   #isWounded = false;
   /** What waits for a lock or for an `onExpire`. */
@@ -129,22 +130,28 @@ export class Branch implements LockOwner {
     try {
       for (const call of this.calls) if (this.isAbandoned(call.path)) call.abort();
       if (this.#isUndone === true) this.#isUndone = this.undo(added);
-      if (this.#isUndone === true) this.release(added);
+      if (this.#isUndone === true) this.#release(added);
       return this.#isUndone;
     } finally {
       resume();
     }
   }
 
-  /** Releases the keys that only the calls below some paths have used, which have changed nothing (rule T11). */
-  release(paths: readonly string[]): boolean {
+  /** Releases what some calls have only read, because their caller sleeps (rule T11). */
+  sleep(paths: readonly string[]): boolean {
+    this.hasSlept = true;
+    this.#release(paths);
+    return true;
+  }
+
+  /** Releases the unchanged keys that only the calls below some paths have used. */
+  #release(paths: readonly string[]): void {
     const below = new Set(paths);
     for (const key of [...this.keys.values()]) if (key.forget(below)) this.letGo(key);
     if (this.#isWounded && this.keys.size === 0) {
       this.#isWounded = false;
       void this.report("spared");
     }
-    return true;
   }
 
   letGo(key: LockedKey): void {

@@ -22,6 +22,7 @@ import type { Services } from "./services.ts";
 import { StandIns } from "./joined-keys.ts";
 import { MissedDeadlines } from "./missed-deadlines.ts";
 import { Lines } from "./root-lines.ts";
+import { guardedWritesOf } from "./turn-calls.ts";
 
 export class Coordinator implements Transactor, Coordination {
   readonly runtime: Runtime;
@@ -119,6 +120,7 @@ export class Coordinator implements Transactor, Coordination {
       ageTime,
       ageId,
       isSerial: false,
+      guardedWrites: guardedWritesOf(turn),
     };
     return new Attempt(this, turn, ticket, turn.deadlineAt);
   }

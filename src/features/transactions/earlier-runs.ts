@@ -10,6 +10,7 @@ import { hasName, workOf, type WorkName } from "../../runtime/context/work.ts";
 import { outboxSender } from "../../runtime/outbox/outbox-caller.ts";
 import { dedupeName } from "../../runtime/turns/call-records.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import type { EarlierRun } from "./messages.ts";
 
 /** The path of a nested call begins with a slash, or up to version 0.6.0 with its position. */
 const nestedCall = /^(?:\/|(?:>+\.)?\d)/;
@@ -17,19 +18,27 @@ const nestedCall = /^(?:\/|(?:>+\.)?\d)/;
 const firstNote = /^(?:>+\.)?\?1$/;
 const unsettled = { received: 0, settled: 0 };
 
-/** Returns the error for a call within a transaction, if an earlier run of its work has changed its key. */
-export function changedByEarlierRun(turn: Turn, root: EntityName): LatticeError | undefined {
-  const isChanged = hasName(turn) && hasRecord(turn, turn.request.metadata, root, nestedCall);
-  return isChanged ? earlierRunError(turn.name) : undefined;
+export function earlierRunOf(root: Turn): EarlierRun {
+  if (root.draft!.entity.retryBytes === 0 && root.request.trigger === undefined) return "unknown";
+  if (root.operation.isQuery || !hasName(root)) return "unknown";
+  const work = workOf(root);
+  if (work.isForced === true) return "forced";
+  return hasRecord(root, work, root.name, firstNote) ? "noted" : "unknown";
 }
 
-/** Returns the error for a root whose earlier run may have called other keys than it does, because of what it drew. */
-export function notedByEarlierRun(turn: Turn): LatticeError | undefined {
-  if (turn.draft!.entity.retryBytes === 0 || turn.operation.isQuery || !hasName(turn))
-    return undefined;
-  const work = workOf(turn);
-  const isNoted = work.isForced !== true && hasRecord(turn, work, turn.name, firstNote);
-  return isNoted ? earlierRunError() : undefined;
+/**
+ * Returns the error for a call within a transaction, if an earlier run of its work has changed its key. After a
+ * note no handler may run, because that run may have called other keys, or given outside services other ids.
+ */
+export function errorOfEarlierRun(
+  turn: Turn,
+  root: EntityName,
+  earlierRun: EarlierRun,
+): LatticeError | undefined {
+  if (earlierRun === "forced") return undefined;
+  if (hasName(turn) && hasRecord(turn, turn.request.metadata, root, nestedCall))
+    return earlierRunError(turn.name);
+  return earlierRun === "noted" && !turn.operation.isQuery ? earlierRunError() : undefined;
 }
 
 function hasRecord(

@@ -31,7 +31,7 @@ export const transactionsFeature: Feature = (runtime) => {
         branches.change(id, (branch) => branch.abandon(paths)),
       ),
       ...answering(messages.releaseRequest, ({ input: [id, paths] }) =>
-        branches.change(id, (branch) => branch.release(paths)),
+        branches.change(id, (branch) => branch.sleep(paths)),
       ),
       ...answering(messages.dropRequest, ({ input }) => {
         branches.drop(input);

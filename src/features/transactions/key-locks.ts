@@ -25,6 +25,8 @@ export interface WantedLock extends Lock {
   readonly owner: Holder | undefined;
   mode: LockMode;
   readonly wanted: LockMode;
+  /** What decides its place in line. That is its owner's rank, or a later one if the owner has slept. */
+  readonly place: Rank;
   granted(): void;
   /** Is called instead of `granted` if the call could not end in time. */
   shed(): void;
@@ -41,9 +43,9 @@ export class KeyLocks {
   want(lock: WantedLock): void {
     const [queue, locks] = this.#locksOn(lock);
     const { wanted, shedder } = locks;
-    const { rank } = lock.owner!;
     if (lock.mode === "shared") locks.expectsWrites = true;
-    const aheadCount = wanted.findLastIndex(({ owner }) => !precedes(rank, owner!.rank)) + 1;
+    if (lock.place !== lock.owner!.rank) locks.hasSleepers = true;
+    const aheadCount = wanted.findLastIndex(({ place }) => !precedes(lock.place, place)) + 1;
     if (lock.mode === "none" && shedder?.isHopeless(allowedOf(lock), aheadCount) === true)
       return lock.shed();
     wanted.splice(aheadCount, 0, lock);
@@ -85,10 +87,10 @@ export class KeyLocks {
     for (let lock = this.#grant(queue); lock !== undefined; lock = this.#grant(queue))
       lock.granted();
     if (queue.locks === undefined) return;
-    const { held, wanted } = locksOf(queue)!;
+    const { held, wanted, hasSleepers } = locksOf(queue)!;
     if (this.#runtime.settings.checksAll) check(held, wanted);
-    const oldest = wanted[0]?.owner!.rank;
-    if (oldest === undefined) return;
+    if (wanted.length === 0) return;
+    const oldest = hasSleepers ? oldestOf(wanted) : wanted[0]!.owner!.rank;
     const holders = held.flatMap(({ owner }) => owner ?? []);
     const root = queue.running?.part;
     if (root?.isRoot === true) holders.push(root as typeof root & Holder);
@@ -113,7 +115,7 @@ export class KeyLocks {
     if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive")) return false;
     if (lock.mode === "none") {
       const { first } = queue;
-      if (first !== undefined && isYounger(lock.owner!.rank, this.#ageOf(first))) return false;
+      if (first !== undefined && isYounger(lock.place, this.#ageOf(first))) return false;
       held.push(lock);
       shedder?.noteGranted(this.#now());
     }
@@ -132,7 +134,13 @@ export class KeyLocks {
     const { queues } = this.#runtime.turns;
     let queue = queues.get(name);
     if (queue === undefined) queues.set(name, (queue = new EntityQueue(name)));
-    queue.locks ??= { held: [], wanted: [], expectsWrites: false, shedder: undefined };
+    queue.locks ??= {
+      held: [],
+      wanted: [],
+      expectsWrites: false,
+      hasSleepers: false,
+      shedder: undefined,
+    };
     return [queue, locksOf(queue)!];
   }
 
@@ -153,8 +161,12 @@ function check(held: readonly WantedLock[], wanted: readonly WantedLock[]): void
   const isShared = byAttempts.length < 2 || byAttempts.every(({ mode }) => mode === "shared");
   assert(isShared, "only readers share a key");
   const isInOrder = (lock: WantedLock, at: number): boolean =>
-    at === 0 || !precedes(lock.owner!.rank, wanted[at - 1]!.owner!.rank);
-  assert(wanted.every(isInOrder), "T1: transactions wait in the order of their age");
+    at === 0 || !precedes(lock.place, wanted[at - 1]!.place);
+  assert(wanted.every(isInOrder), "T1: transactions wait in the order of their places");
+}
+
+function oldestOf(wanted: readonly WantedLock[]): Rank {
+  return wanted.map(({ owner }) => owner!.rank).reduce((a, b) => (precedes(a, b) ? a : b));
 }
 
 /** Whether `a` goes before `b`. A later attempt goes before what is left of an earlier one. */

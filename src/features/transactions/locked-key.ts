@@ -11,8 +11,9 @@ import type { Entity } from "../../state/entity.ts";
 import { locksLost, tooManyWaiting } from "./failures.ts";
 import { isBelowAny, mayCross } from "./call-paths.ts";
 import type { Holder, KeyLocks, WantedLock } from "./key-locks.ts";
+import type { Rank } from "./messages.ts";
 
-/** A call that needs the key. The calls of one attempt use it one at a time. */
+/** A call that needs the key. The calls of one attempt use it one at a time, but a query only until it begins. */
 export interface KeyUser {
   readonly path: string;
   /** Whether the call waits for other keys. */
@@ -25,6 +26,8 @@ export interface KeyUser {
 
 /** The branch that a lock belongs to. */
 export interface LockOwner extends Holder {
+  /** Whether the attempt has released locks here to sleep. */
+  readonly hasSlept: boolean;
   /** Notes whether something of the branch, such as a lock, is waiting. */
   setWaiting(what: object, isWaiting: boolean): void;
 }
@@ -64,6 +67,8 @@ export class LockedKey implements WantedLock {
   readonly #runtime: Runtime;
   readonly #locks: KeyLocks;
   readonly #code: RegisteredFunction | undefined;
+  /** The rank of an attempt that has slept, as if it had begun when it came back for this key. */
+  readonly #lateRank: Rank | undefined;
   #sequence = 0;
   #steps: Step[] = [];
   /** The index of the step that runs or waits for the lock. The earlier ones have ended. */
@@ -71,6 +76,8 @@ export class LockedKey implements WantedLock {
   /** The state after the first `#shownCount` steps, made when a call follows a commit. */
   #shown: Entity | undefined = undefined;
   #shownCount = 0;
+  /** Whether a query may still be reading `#shown`, which must then stay as it is. */
+  #isShownRead = false;
 
   constructor(
     { runtime, locks }: LockHost,
@@ -86,6 +93,15 @@ export class LockedKey implements WantedLock {
     this.owner = owner;
     const isKnown = owner !== undefined && registry.has(address.functionName);
     this.#code = isKnown ? registry.find(address.functionName) : undefined;
+    this.#lateRank =
+      owner?.hasSlept === true
+        ? { ...owner.rank, ageTime: runtime.store.timeAt(runtime.platform.clock.now()) }
+        : undefined;
+  }
+
+  /** A lock that is raised goes by its age, or it could wait behind a call that waits for it (rule T11). */
+  get place(): Rank {
+    return (this.mode === "none" ? this.#lateRank : undefined) ?? this.owner!.rank;
   }
 
   get hasReplacedCode(): boolean {
@@ -94,11 +110,6 @@ export class LockedKey implements WantedLock {
 
   get user(): KeyUser | undefined {
     return this.#steps[this.#current]?.user;
-  }
-
-  /** Whether the current call is a query. */
-  get isBeingRead(): boolean {
-    return this.#steps[this.#current]?.mode === "shared";
   }
 
   /** Whether a call that waits behind the current one could be in a deadlock with it. */
@@ -151,6 +162,12 @@ export class LockedKey implements WantedLock {
     this.granted();
   }
 
+  /** Lets the next call have the key, while a query goes on with the state that it has opened. */
+  leaveToRead(user: KeyUser): void {
+    this.#isShownRead = true;
+    this.leave(user);
+  }
+
   granted(): void {
     const step = this.#steps[this.#current];
     if (step === undefined) return;
@@ -199,7 +216,11 @@ export class LockedKey implements WantedLock {
     this.#sequence = entity.sequenceOf(writer);
     for (; this.#shownCount < this.#current; this.#shownCount += 1) {
       const { commit } = this.#steps[this.#shownCount]!;
-      if (commit !== undefined) (this.#shown ??= entity.clone()).apply(commit);
+      if (commit === undefined) continue;
+      if (this.#shown === undefined || this.#isShownRead)
+        this.#shown = (this.#shown ?? entity).clone();
+      this.#isShownRead = false;
+      this.#shown.apply(commit);
     }
     if (this.#shown === undefined) return open;
     const { outboxIfAny } = this.#shown;
@@ -216,15 +237,14 @@ export class LockedKey implements WantedLock {
 
   /** Forgets the calls below some paths, which have ended without a change. Returns whether no call is left. */
   forget(paths: ReadonlySet<string>): boolean {
+    // `undo` must know who has read a change.
+    if (this.isWritten) return false;
     const kept = this.#steps.filter(
-      (step, at) => at >= this.#current || hasEffect(step) || !isBelowAny(step.user.path, paths),
+      ({ user }, at) => at >= this.#current || !isBelowAny(user.path, paths),
     );
-    if (kept.length < this.#steps.length) {
-      this.#current -= this.#steps.length - kept.length;
-      this.#steps = kept;
-      this.#shown = undefined;
-      this.#shownCount = 0;
-    }
+    this.#current -= this.#steps.length - kept.length;
+    this.#steps = kept;
+    this.#shownCount = 0;
     return kept.length === 0;
   }
 

@@ -21,18 +21,24 @@ export interface Ticket extends Rank {
   readonly root: EntityName;
   /** Whether each handler's calls run one after another, because parallel ones got in each other's way. */
   readonly isSerial: boolean;
+  /** The functions that earlier runs of the root's handler have searched and changed. Their guards are taken alone at once. */
+  readonly guardedWrites: readonly string[];
 }
 
 export function attemptIdOf(transaction: string, run: number): string {
   return `${transaction}.${run}`;
 }
 
+/**
+ * What the root knows of a run of its work by version 0.8.0 or an earlier one: nothing, that it has left a `noted`
+ * call, or that an operator has `forced` the work to run in any case.
+ */
+export type EarlierRun = "unknown" | "noted" | "forced";
+
 /** A call within a transaction. The caller and number in its metadata serve only `ctx.callId`. */
-export interface PartRequest extends Pick<
-  AskRequest,
-  "operation" | "input" | "timeoutMs" | "isForced"
-> {
+export interface PartRequest extends Pick<AskRequest, "operation" | "input" | "timeoutMs"> {
   readonly ticket: Ticket;
+  readonly earlierRun: EarlierRun;
   /** The call's place in the tree of its attempt, such as `2.1.`. It is a prefix of the calls below. */
   readonly path: string;
   readonly metadata: AskRequest["metadata"];
@@ -66,7 +72,7 @@ export type PartAnswer = { readonly footprint: Footprint } & (
   | {
       readonly type: "ok";
       readonly value: Uint8Array;
-      /** Whether the result may hold a time or a random number. */
+      /** Whether the result may hold a random number. */
       readonly hasDrawn: boolean;
     }
   /**

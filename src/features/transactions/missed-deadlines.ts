@@ -24,10 +24,14 @@ export class MissedDeadlines {
     this.#runtime = runtime;
   }
 
-  /** Notes a root that has run out of time while it held other keys. Returns an error if that was its last run. */
-  note(turn: Turn, waitedMs: number): LatticeError | undefined {
+  /** Notes a root that has run out of time, or has failed because a call has, while it held other keys. Returns an error if that was its last run. */
+  note(
+    turn: Turn,
+    { waitedMs, leftMs }: { waitedMs: number; leftMs: number },
+  ): LatticeError | undefined {
     const { deadlineMs } = turn.operation.function.settings;
-    const isToBlame = waitedMs <= waitedShareMax * deadlineMs && !hasOutage(this.#runtime);
+    const isToBlame =
+      waitedMs <= waitedShareMax * (deadlineMs - leftMs) && !hasOutage(this.#runtime);
     if (!turn.isUnattended || !hasName(turn) || !isToBlame) return undefined;
     const { caller, number } = workOf(turn);
     const name = `${turn.name}\n${number}\n${caller}`;

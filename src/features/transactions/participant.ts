@@ -20,6 +20,7 @@ import {
   noFootprint,
   reportRequest,
   undoRequest,
+  type EarlierRun,
   type Footprint,
   type PartAnswer,
   type PartRequest,
@@ -34,7 +35,7 @@ import type { Prelude } from "../../runtime/turns/turn-request.ts";
 import { isFinal } from "../../runtime/outbox/redelivery.ts";
 import { isOfExpiry } from "../../runtime/turns/age.ts";
 import { mayCross } from "./call-paths.ts";
-import { changedByEarlierRun } from "./earlier-runs.ts";
+import { errorOfEarlierRun } from "./earlier-runs.ts";
 import { runPrelude } from "./preludes.ts";
 
 const tellMs = 1_000;
@@ -59,8 +60,6 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   #branch: Branch | undefined = undefined;
   /** The called key, and those that `ctx.transact` has added. */
   readonly #keys: LockedKey[] = [];
-  /** The lock of a query further up the chain, if this call is a query that leads back to its key. */
-  #borrowed: LockedKey | undefined = undefined;
   #step: ReturnType<LockedKey["enter"]> | undefined = undefined;
   #turn: Turn | undefined = undefined;
   #calls: TurnCalls | undefined = undefined;
@@ -92,7 +91,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   get lock(): LockedKey | undefined {
-    return this.#borrowed ?? this.#keys[0];
+    return this.#keys[0];
   }
 
   get isOfPage(): boolean {
@@ -101,6 +100,10 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
 
   get abandoned(): readonly string[] {
     return this.#request.abandoned;
+  }
+
+  get earlierRun(): EarlierRun {
+    return this.#request.earlierRun;
   }
 
   get where(): unknown {
@@ -126,10 +129,6 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const { runtime } = this.#services;
     this.#join(branch);
     const known = branch.keys.get(this.#address.name);
-    if (known?.isBeingRead === true && mode === "shared" && this.#isUsedByCaller(known)) {
-      this.#borrowed = known;
-      return true;
-    }
     const isRefused = known
       ? this.#isUsedByCaller(known)
       : branch.pageKeys.size >= limits.calledKeysMax;
@@ -226,16 +225,16 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const mode = this.#modeNeeded();
     const held = this.lock?.mode ?? "none";
     if (held !== mode && held !== "exclusive") throw locksLost();
-    const earlier = this.#request.isForced
-      ? undefined
-      : changedByEarlierRun(this.#turn!, this.ticket.root);
+    const earlier = errorOfEarlierRun(this.#turn!, this.ticket.root, this.earlierRun);
     if (earlier !== undefined) throw this.calls.doomForGood(earlier);
+    if (mode === "shared") this.lock!.leaveToRead(this);
     return this.calls.runFirstStep(code);
   }
 
   beforeCall(): void {
     this.isCalling = true;
-    for (const key of this.#keys) if (key.hasCrossingLine) this.#reportCrossing(key);
+    for (const key of this.#keys)
+      if (key.user === this && key.hasCrossingLine) this.#reportCrossing(key);
   }
 
   #reportCrossing({ address }: LockedKey): void {

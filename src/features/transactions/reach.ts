@@ -6,8 +6,10 @@ import type { BranchName, Footprint } from "./messages.ts";
 interface Reads {
   readonly paths: string[];
   readonly nodes: Set<NodeId>;
-  readonly searched: string[];
 }
+
+/** A call that has changed nothing, but holds guards. */
+type Search = Pick<Footprint, "branches" | "searched"> & { readonly path: string };
 
 export class Reach implements Footprint {
   readonly branches: BranchName[] = [];
@@ -16,14 +18,17 @@ export class Reach implements Footprint {
   /** The guards of the calls that have changed something, and so stay locked. */
   readonly #searchedForGood: string[] = [];
   #reads: Reads | undefined = undefined;
+  #searches: Search[] | undefined = undefined;
 
   get searched(): readonly string[] {
-    return this.#searchedForGood.concat(this.#reads?.searched ?? []);
+    const names = [...this.#searchedForGood];
+    for (const { searched } of this.#searches ?? []) addNew(names, searched);
+    return names;
   }
 
   /** Whether any call still has a lock. */
   get holdsKeys(): boolean {
-    return this.changed.length > 0 || this.#reads !== undefined;
+    return this.changed.length > 0 || this.#reads !== undefined || this.#searches !== undefined;
   }
 
   /** Notes a branch. Returns false if its node has had another, whose locks are then lost. */
@@ -42,16 +47,28 @@ export class Reach implements Footprint {
       addNew(this.changed, changed);
       addNew(this.#searchedForGood, searched);
     } else if (branches.length > 0) {
-      const reads = (this.#reads ??= { paths: [], nodes: new Set(), searched: [] });
-      reads.paths.push(path);
-      for (const [node] of branches) reads.nodes.add(node);
-      addNew(reads.searched, searched);
+      if (searched.length === 0) this.#addRead(path, branches);
+      else (this.#searches ??= []).push({ path, branches, searched });
     }
     return isWhole;
   }
 
-  /** Returns the calls that have changed nothing since this was last asked. */
-  takeReads(): Pick<Reads, "paths" | "nodes"> | undefined {
+  #addRead(path: string, branches: readonly BranchName[]): void {
+    const reads = (this.#reads ??= { paths: [], nodes: new Set() });
+    reads.paths.push(path);
+    for (const [node] of branches) reads.nodes.add(node);
+  }
+
+  /**
+   * Returns the calls that have changed nothing since this was last asked. It leaves out those that
+   * have searched one of the `changed` functions, because their guards protect that change.
+   */
+  takeReads(changed: readonly string[]): Reads | undefined {
+    for (const { path, branches, searched } of this.#searches ?? []) {
+      if (searched.some((name) => changed.includes(name))) addNew(this.#searchedForGood, searched);
+      else this.#addRead(path, branches);
+    }
+    this.#searches = undefined;
     const reads = this.#reads;
     this.#reads = undefined;
     return reads;

@@ -17,19 +17,21 @@ import {
   callOperation,
   noFootprint,
   type BranchName,
+  type EarlierRun,
   type PartAnswer,
   type PartRequest,
 } from "./messages.ts";
 import type { Services } from "./services.ts";
 
 type RequestTuple = readonly [
-  ticket: readonly [transaction: string, run: number, coordinator: string, root: string],
-  flags: readonly [
-    isSerial: boolean,
-    isWrapped: boolean,
-    isForced: boolean,
-    mayGoUnlocked: boolean,
+  ticket: readonly [
+    transaction: string,
+    run: number,
+    coordinator: string,
+    root: string,
+    guardedWrites: readonly string[],
   ],
+  flags: readonly [isSerial: boolean, isWrapped: boolean, EarlierRun, mayGoUnlocked: boolean],
   name: readonly [caller: string, number: number, path: string],
   path: string,
   operation: string,
@@ -123,8 +125,8 @@ export function serveRemoteCalls(services: Services): InternalOperation {
 function tupleOf(request: PartRequest): Value {
   const { ticket, metadata, path, operation, input, abandoned, page } = request;
   const tuple = [
-    [ticket.transaction, ticket.run, ticket.coordinator, ticket.root],
-    [ticket.isSerial, request.isWrapped, request.isForced, request.mayGoUnlocked],
+    [ticket.transaction, ticket.run, ticket.coordinator, ticket.root, ticket.guardedWrites],
+    [ticket.isSerial, request.isWrapped, request.earlierRun, request.mayGoUnlocked],
     [metadata.caller, metadata.number, metadata.path],
     path,
     operation,
@@ -136,7 +138,7 @@ function tupleOf(request: PartRequest): Value {
 
 function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
   const [
-    [transaction, run, coordinator, root],
+    [transaction, run, coordinator, root, guardedWrites],
     flags,
     name,
     path,
@@ -145,11 +147,21 @@ function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
     abandoned,
     page,
   ] = tuple;
-  const [isSerial, isWrapped, isForced, mayGoUnlocked] = flags;
+  const [isSerial, isWrapped, earlierRun, mayGoUnlocked] = flags;
   const metadata = { ...call.metadata, caller: name[0], number: name[1], path: name[2] };
   const { ageTime, ageId } = metadata;
   const id = attemptIdOf(transaction, run);
-  const ticket = { id, transaction, run, coordinator, root, ageTime, ageId, isSerial };
+  const ticket = {
+    id,
+    transaction,
+    run,
+    coordinator,
+    root,
+    ageTime,
+    ageId,
+    isSerial,
+    guardedWrites,
+  };
   const { timeoutMs } = call;
   return {
     ticket,
@@ -159,7 +171,7 @@ function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
     metadata,
     timeoutMs,
     isWrapped,
-    isForced,
+    earlierRun,
     mayGoUnlocked,
     abandoned,
     page,

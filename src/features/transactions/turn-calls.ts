@@ -22,6 +22,7 @@ import {
   noFootprint,
   releaseRequest,
   type BranchName,
+  type EarlierRun,
   type PartAnswer,
   type Ticket,
 } from "./messages.ts";
@@ -38,6 +39,7 @@ export interface CallingPart {
   readonly isOfPage: boolean;
   /** The calls that the turn's callers had given up when they called it. */
   readonly abandoned: readonly string[];
+  readonly earlierRun: EarlierRun;
   beforeCall?(): void;
   /** Is called when the handler and all its calls have ended, and can delay or fail the turn. */
   conclude?(isSuccess: boolean): Promise<void> | undefined;
@@ -54,8 +56,13 @@ const wentOn =
   "work of a transaction went on after its handler had ended, and is cut off. If the transaction has " +
   "committed, it lacks that work: await everything that the handler begins";
 
-/** The functions that each operation has both searched and changed. Its next runs get their guards alone at once. */
-const guardsOfWriters = new WeakMap<object, Set<string>>();
+/** The functions that each operation has both searched and changed. */
+const guardedWrites = new WeakMap<object, readonly string[]>();
+const none: readonly string[] = [];
+
+export function guardedWritesOf({ operation }: Turn): readonly string[] {
+  return guardedWrites.get(operation) ?? none;
+}
 
 export class PartCall implements Ask {
   readonly request: AskRequest;
@@ -98,6 +105,8 @@ export class TurnCalls implements PartCalls {
   failure: LatticeError | undefined = undefined;
   /** Whether no caller may catch the `failure`. */
   isFatal = false;
+  /** Whether a call has run out of time before the turn. */
+  hasTimedOutCall = false;
   readonly #services: Services;
   readonly #turn: Turn;
   readonly #part: CallingPart;
@@ -129,9 +138,22 @@ export class TurnCalls implements PartCalls {
     return this.#calls.length + this.reach.branches.length === 0 && this.failure === undefined;
   }
 
-  /** Whether a call of the turn has a lock, or a handler that it has called is still running. */
-  get holdsKeys(): boolean {
-    return this.reach.holdsKeys || this.#calls.some((call) => call?.isHandler === true);
+  /**
+   * Whether a call of the turn has a lock, or a handler that it has called is still running.
+   * @param hasBranch whether a handler without state is known to have locked something
+   */
+  holdsKeys(hasBranch: boolean): boolean {
+    const { registry } = this.#services.runtime;
+    const holds = (call: PartCall | undefined): boolean =>
+      call?.isHandler === true && (hasBranch || !registry.isStateless(call.request.functionName));
+    return this.reach.holdsKeys || this.#calls.some(holds);
+  }
+
+  /** The functions that the turn or its calls have changed. */
+  get #changed(): string[] {
+    const turn = this.#turn;
+    const own = [turn, ...(turn.joined ?? [])].filter(({ draft }) => draft!.hasChanges);
+    return [...this.reach.changed, ...own.map(({ operation }) => operation.function.name)];
   }
 
   expect(promise: { readonly isAwaited: boolean }): void {
@@ -192,7 +214,7 @@ export class TurnCalls implements PartCalls {
     const guards = (this.#guards ??= new Map<string, Promise<void>>());
     let guard = guards.get(functionName);
     if (guard !== undefined) return guard;
-    const isWriter = guardsOfWriters.get(this.#turn.operation)?.has(functionName) === true;
+    const isWriter = this.#part.ticket.guardedWrites.includes(functionName);
     guard = this.#lockGuard(functionName, isWriter ? "exclusive" : "shared", limits);
     guards.set(functionName, guard);
     guard.catch(() => guards.delete(functionName));
@@ -200,11 +222,12 @@ export class TurnCalls implements PartCalls {
   }
 
   /** Takes the guards alone of the functions that the transaction has searched and changed (rule T12). */
-  async lockGuardsOf(changed: readonly string[]): Promise<void> {
+  async lockGuardsOfChanges(): Promise<void> {
+    const changed = this.#changed;
     const { operation, deadlineAt } = this.#turn;
     const limits = { timeoutMs: deadlineAt - this.#now(), signal: undefined };
     const names = this.reach.searched.filter((name) => changed.includes(name));
-    guardsOfWriters.set(operation, new Set([...(guardsOfWriters.get(operation) ?? []), ...names]));
+    guardedWrites.set(operation, [...new Set([...guardedWritesOf(this.#turn), ...names])]);
     for (const name of names.sort()) await this.#lockGuard(name, "exclusive", limits);
   }
 
@@ -229,7 +252,6 @@ export class TurnCalls implements PartCalls {
       operation: guardOperations[mode],
       input: noBytes,
       metadata: metadataOfAsk(unnamed, turn.request.metadata, below),
-      isForced: false,
       noteSeen: undefined,
       ...limits,
     };
@@ -246,7 +268,7 @@ export class TurnCalls implements PartCalls {
 
   sleeps(): void {
     if (this.isWrapped || this.#turn.isRevoked || this.#end === "finished") return;
-    const reads = this.reach.takeReads();
+    const reads = this.reach.takeReads(this.#changed);
     if (reads === undefined) return;
     this.#guards = undefined;
     const { requests } = this.#services.runtime;
@@ -282,9 +304,9 @@ export class TurnCalls implements PartCalls {
   #start(call: PartCall): void {
     const { runtime } = this.#services;
     const { request: ask } = call;
-    const { functionName, key, operation, input, metadata, timeoutMs, isForced } = ask;
+    const { functionName, key, operation, input, metadata, timeoutMs } = ask;
     const address = runtime.addresses.of(functionName, key);
-    const { ticket, isOfPage, abandoned } = this.#part;
+    const { ticket, isOfPage, abandoned, earlierRun } = this.#part;
     const { isWrapped, reach } = this;
     call.path = `${this.#part.callsPath}${this.#startedCount}.`;
     this.#part.beforeCall?.();
@@ -296,7 +318,7 @@ export class TurnCalls implements PartCalls {
       metadata,
       timeoutMs,
       isWrapped,
-      isForced,
+      earlierRun,
       mayGoUnlocked: this.#mayGoUnlocked(call),
       abandoned: reach.abandoned.length === 0 ? abandoned : abandoned.concat(reach.abandoned),
       page: ask.ofPage ? { where: ask.ofPage.where } : isOfPage ? {} : undefined,
@@ -324,6 +346,8 @@ export class TurnCalls implements PartCalls {
     const { request, done, path } = call;
     call.isOver = true;
     if (call.isHandler && call.refusalCount === this.#refusalCount) this.#openHandlerCount -= 1;
+    if (answer.type === "failed" && answer.error.code === "deadline_exceeded")
+      this.hasTimedOutCall ||= !this.#isOutOfTime;
     const end = this.#endOf(call, answer);
     if (path !== "")
       this.#calls[Number(path.slice(this.#part.callsPath.length, -1)) - 1] = undefined;

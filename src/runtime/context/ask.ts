@@ -23,6 +23,7 @@ import type { Turn } from "../turns/turn.ts";
 import { namesOf, unnamed } from "./call-id.ts";
 import { locksCall, locksRead } from "./locking.ts";
 import { TurnPromise, type Reject } from "./turn-promise.ts";
+import { withoutTimes } from "./without-times.ts";
 
 export interface TurnAsk {
   readonly functionName: string;
@@ -57,10 +58,10 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       ask.open.call = calls.ask(request, (end) => ask.end(end));
     },
   );
-  promise.stop = (error) => made?.stop(error);
   const isHandler =
     services.registry.find(call.functionName).operations.get(call.operation)?.isQuery === false;
   if (isHandler) turn.part?.calls.expect(promise);
+  else promise.stop = (error) => made?.stop(error);
   return promise;
 }
 
@@ -115,7 +116,7 @@ export class MadeAsk {
     this.#deliver(end);
   }
 
-  /** Stops waiting for the call. Within a transaction it is undone, and otherwise it goes on. */
+  /** Stops waiting for a query. */
   stop(error: LatticeError): void {
     this.open.call?.abandon?.(error);
     this.#deliver({ type: "failed", error });
@@ -174,7 +175,7 @@ function prepare(turn: Turn, services: TurnServices, call: TurnAsk, way: Way): A
   const below = { acks, readFrom, ageTime, ageId, chain, trace: trace.traceparent };
   const remainingMs = Math.max(0, turn.deadlineAt - services.platform.clock.now());
   turn.calls.madeCount += 1;
-  const name = nameOf(turn, services, { ...call, input }, way);
+  const name = nameOf(turn, services, call, { way, value, input });
   return {
     functionName,
     key,
@@ -182,7 +183,6 @@ function prepare(turn: Turn, services: TurnServices, call: TurnAsk, way: Way): A
     input,
     metadata: metadataOfAsk(name, turn.request.metadata, below),
     timeoutMs: Math.min(options.timeoutMs ?? remainingMs, remainingMs),
-    isForced: way === "locked" && namesOf(turn)?.work.isForced === true,
     signal: options.signal,
     noteSeen: turn.request.metadata.inSession ? (seen) => turn.noteSeen(seen) : undefined,
     ofPage: call.ofPage,
@@ -192,15 +192,17 @@ function prepare(turn: Turn, services: TurnServices, call: TurnAsk, way: Way): A
 /** Names a call. A handler without state has no second run, unless it is a part of a transaction. */
 function nameOf(
   turn: Turn,
-  { registry }: TurnServices,
-  { functionName, key, operation, input }: Omit<TurnAsk, "input"> & { readonly input: Uint8Array },
-  way: Way,
+  { registry, values }: TurnServices,
+  { functionName, key, operation }: TurnAsk,
+  { way, value, input }: { way: Way; value: Value | undefined; input: Uint8Array },
 ): CallName {
   const names = turn.isStateless && turn.part === undefined ? undefined : namesOf(turn);
   if (names === undefined || isInternalName(operation)) return unnamed;
   const { isQuery, function: target } = registry.operation(functionName, operation);
   if (isQuery) return names.ofRead(turn.calls.madeCount);
-  const call = { target: entityName(functionName, key), operation, input };
+  const timeless = value === undefined ? value : withoutTimes(value);
+  const asked = timeless === value ? input : values.encode(timeless!);
+  const call = { target: entityName(functionName, key), operation, input: asked };
   if (way === "locked") return names.ofHandler(call);
   return target.settings.autonomous ? names.ofAutonomous(call) : unnamed;
 }

@@ -4,8 +4,8 @@
  * services and reveals no key or principal.
  *
  * A nested call is named after its work, its caller, what it asks, and how often the run has asked that.
- * Once the run has read the time or a random number, its input may differ from run to run. From then on,
- * only the operation says what it asks.
+ * Times in its input do not count. A random number cannot be recognized there, so once the run has drawn
+ * one, only the operation says what it asks.
  */
 import type { CallName } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";

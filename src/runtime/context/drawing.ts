@@ -1,6 +1,6 @@
 /** Implements `ctx.now` and `ctx.random`, and makes the ids of timers and tasks. */
 import { hybridTimeToMs } from "../../model/time.ts";
-import type { TurnServices } from "../turns/turn-services.ts";
+import { clusterMs, type TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
 import { namesOf } from "./call-id.ts";
 import { idOf } from "./id-of.ts";
@@ -10,7 +10,6 @@ const idLength = 21;
 
 export function drawTime(turn: Turn, { store, platform }: TurnServices): number {
   const now = platform.clock.now();
-  turn.hasDrawn = true;
   if (turn.request.metadata.readTag !== "") turn.noteTimeRead();
   return hybridTimeToMs(turn.operation.isQuery ? store.timeAt(now) : store.hybridTime(now));
 }
@@ -22,7 +21,7 @@ export function drawRandom(turn: Turn, { platform }: TurnServices): number {
 
 /**
  * Makes an id from the name of a turn's work, so that every run gets the same one. An idempotency key may
- * name new work once it is forgotten, so such work gets random ids.
+ * name new work once it is forgotten, so the ids of such work end with the time.
  * @param purpose tells ids apart whose order may differ between runs
  * @param isTaken whether the key uses an id already
  */
@@ -33,14 +32,12 @@ export function drawId(
   isTaken: (id: string) => boolean,
 ): string {
   const names = namesOf(turn);
-  if (names === undefined || names.work.number === 0) {
-    turn.hasDrawn = true;
-    return services.platform.ids.unique();
-  }
+  if (names === undefined) return services.platform.ids.unique();
   const { principal, path } = turn.request.metadata;
   const origin = [turn.name, principal, names.work.caller, names.work.number, path, purpose];
+  const end = names.work.number === 0 ? `-${Math.floor(clusterMs(services))}` : "";
   for (;;) {
-    const id = idOf([...origin, names.count(purpose)]).slice(0, idLength);
+    const id = idOf([...origin, names.count(purpose)]).slice(0, idLength) + end;
     if (!isTaken(id)) return id;
   }
 }

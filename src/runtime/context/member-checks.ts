@@ -6,6 +6,8 @@ import { losesArguments, tooManyArguments } from "../../definition/calling/one-i
 import type { RefusalCode } from "../../definition/contexts.ts";
 import { LatticeError, refusalCodes } from "../../model/error.ts";
 import type { Turn } from "../turns/turn.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { TurnServices } from "../turns/turn-services.ts";
 
 /**
  * Returns the turn if it is still running.
@@ -82,4 +84,21 @@ export function checkRefusalCode(where: string, code: RefusalCode): void {
   if (refusalCodes.includes(code)) return;
   const message = `${where} takes one of ${refusalCodes.join(", ")}, got '${code}'`;
   throw new LatticeError("invalid_argument", message);
+}
+
+/**
+ * Throws if a called handler's transaction has by itself reached a key's limit of tasks or timers. None of
+ * them ends before the commit, so no retry would find room.
+ * @param count how many the key has with the transaction's changes
+ */
+export function checkOwnShare(
+  turn: Turn,
+  { store }: TurnServices,
+  { what, count, max }: { readonly what: string; readonly count: number; readonly max: number },
+  countOf: (committed: Entity) => number,
+): void {
+  const open = turn.isCalledPart ? store.open(turn.request.address) : undefined;
+  if (open === undefined || count - countOf(open.entity) < max) return;
+  const why = `one transaction can give a key ${max} ${what}: divide the work among sends`;
+  throw turn.letPass(new LatticeError("too_large", `${turn.name}: ${why}`));
 }

@@ -5,7 +5,7 @@
  * that is left when the handler returns goes on, as a part of the handler. What need not be waited for is
  * stopped instead, with an error that a race handles and a callback does not:
  *
- * - a call or search that a sleep has outrun, or that is still open after half of the remaining time;
+ * - a read or computation that a sleep has outrun, or that is still open after half of the remaining time;
  * - a sleep, because it may be a long timeout.
  *
  * A caught `Promise.all` would handle that error too, and hide that its other branch is half done. So after an
@@ -43,21 +43,27 @@ export function openWorkOf(turn: Turn, platform: Platform): OpenWork | undefined
   return turn.work as OpenWork | undefined;
 }
 
-export function leftRunning(): LatticeError {
+/** @param hasEffects whether the handler has made calls that take effect on their own */
+export function leftRunning(hasEffects = false): LatticeError {
   const why = "a handler has returned before all the work that it began had succeeded";
   const advice =
     "await each call and helper, use for…of instead of forEach and Promise.allSettled instead of " +
     "catching around Promise.all, and stop whatever loses a Promise.race";
-  return new LatticeError("invalid_argument", `${why}; ${nothing}: ${advice}`);
+  const message = `${why}; ${hasEffects ? "its calls are not undone" : nothing}: ${advice}`;
+  return new LatticeError("invalid_argument", message, { indeterminate: hasEffects });
 }
 
 export class OpenWork implements HandlerWork {
   readonly #platform: Platform;
   readonly #turn: Turn;
-  /** The open work other than sleeps, each with the `#sleptCount` at its beginning. */
+  /** The open work other than sleeps, each with the round in which it began. */
   readonly #open = new Map<Piece, number>();
-  /** How many sleeps have lasted their time. */
-  #sleptCount = 0;
+  /** Counts the work that has ended. What begins in one round, with no outcome in between, may be in one race. */
+  #round = 0;
+  /** The last round in which other work than a sleep began. */
+  #busyRound = -1;
+  /** The rounds whose sleep has lasted its time, while other work was open. */
+  #outrunRounds: Set<number> | undefined = undefined;
   #hasBegun = false;
   #changeCount = 0;
   /** The turn's count of changes once no code may change anything any more. */
@@ -88,21 +94,31 @@ export class OpenWork implements HandlerWork {
 
   began(piece: Piece): void {
     this.#hasBegun = true;
-    this.#open.set(piece, this.#sleptCount);
+    this.#open.set(piece, (this.#busyRound = this.#round));
   }
 
   ended(piece: Piece): void {
     this.#open.delete(piece);
+    this.#round += 1;
     if (this.#open.size === 0) this.#onIdle();
   }
 
-  /** Notes a sleep, and returns the function to call when it has ended. */
+  /**
+   * Notes a sleep, and returns the function to call when it has ended. A sleep releases the handler's read locks
+   * only while the handler waits: it may also be the timeout of other work, and lose its race.
+   */
   sleeps(sleep: Sleep): () => void {
     this.#hasBegun = true;
     const sleeps = (this.#sleeps ??= new Set()).add(sleep);
+    const [round, { part }] = [this.#round, this.#turn];
+    if (part !== undefined && this.#open.size === 0)
+      this.#platform.timers.defer(() => this.#busyRound < round && part.calls.sleeps());
     return () => {
       sleeps.delete(sleep);
-      if (!this.#isLeft) this.#sleptCount += 1;
+      this.#round += 1;
+      if (this.#isLeft || this.#open.size === 0) return;
+      (this.#outrunRounds ??= new Set()).add(round);
+      if (this.#busyRound <= round) this.#turn.part?.calls.sleeps();
     };
   }
 
@@ -165,8 +181,7 @@ export class OpenWork implements HandlerWork {
     const hasEnded = await this.#runOut(isWrapped || this.#hasMetError);
     this.#finalCount ??= this.#changesSoFar;
     const mayHaveFailed = this.#hasMetError || this.#rejections !== undefined;
-    if (!hasEnded || (mayHaveFailed && !(await this.#isAllHandled())))
-      throw this.#turn.letPass(leftRunning());
+    if (!hasEnded || (mayHaveFailed && !(await this.#isAllHandled()))) throw this.#failure();
     this.checkUnchanged();
   }
 
@@ -177,19 +192,26 @@ export class OpenWork implements HandlerWork {
   }
 
   checkUnchanged(): void {
-    if (this.#finalCount !== this.#changesSoFar) throw this.#turn.letPass(leftRunning());
+    if (this.#finalCount !== this.#changesSoFar) throw this.#failure();
+  }
+
+  #failure(): LatticeError {
+    const turn = this.#turn;
+    return turn.letPass(leftRunning((turn.callsIfAny?.changingCount ?? 0) > 0));
   }
 
   /** Stops waiting for the work that may have lost a race. Work that nothing awaits is in no race. */
   #stopLosers(): void {
     const { clock, timers } = this.#platform;
-    const stopOpen = (sleptCount: number): void => {
-      for (const [piece, before] of [...this.#open])
-        if (piece.isAwaited && before < sleptCount) piece.stop?.(stopped());
+    const stopOpen = (hasLost: (round: number) => boolean): void => {
+      for (const [piece, round] of [...this.#open])
+        if (piece.isAwaited && hasLost(round)) piece.stop?.(stopped());
     };
-    const timer = timers.after((this.#turn.deadlineAt - clock.now()) / 2, () => stopOpen(Infinity));
+    const timer = timers.after((this.#turn.deadlineAt - clock.now()) / 2, () =>
+      stopOpen(() => true),
+    );
     this.#turn.onRevoke(() => timer.cancel());
-    stopOpen(this.#sleptCount);
+    stopOpen((round) => this.#outrunRounds?.has(round) === true);
   }
 
   /** Resolves with whether all work has come to its end. */

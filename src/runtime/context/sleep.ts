@@ -37,13 +37,7 @@ export function sleep(turn: Turn, services: TurnServices, ms: number): Promise<v
     };
     const forget = turn.onRevoke((reason) => stop(reason()));
     const ended = openWorkOf(turn, platform)?.sleeps({ wake, stop });
-    const timer = platform.timers.after(ms, () => {
-      turn.part?.calls.sleeps();
-      turn.resume(wake);
-    });
-    // A sleep that begins beside a call or search is its timeout, and is a sleep only if it lasts.
-    if (turn.part !== undefined)
-      platform.timers.defer(() => turn.calls.awaitedCount === 0 && turn.part!.calls.sleeps());
+    const timer = platform.timers.after(ms, () => turn.resume(wake));
   };
   return new TurnPromise(origin, run, "sleep");
 }

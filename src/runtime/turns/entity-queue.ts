@@ -6,10 +6,12 @@ import type { KeyLoadShedder } from "./key-load-shedder.ts";
 
 export interface Locks<L extends Lock = Lock> {
   readonly held: L[];
-  /** The locks that are waited for, oldest first. */
+  /** The locks that are waited for, in their order. */
   readonly wanted: L[];
   /** Whether the last readers went on to write. The next then get the key alone, or all but one would run again. */
   expectsWrites: boolean;
+  /** Whether an attempt has waited after a sleep, so that the first in line may not be the oldest. */
+  hasSleepers: boolean;
   /** Is present once a lock has had to wait. */
   shedder: KeyLoadShedder | undefined;
 }

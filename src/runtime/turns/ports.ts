@@ -168,8 +168,6 @@ export interface AskRequest {
   readonly input: Uint8Array;
   readonly metadata: CallMetadata;
   readonly timeoutMs: number;
-  /** Whether an operator has forced the work to run, although an earlier version may have done a part of it. */
-  readonly isForced: boolean;
   readonly signal: AbortSignal | undefined;
   /** Receives the log positions that the call has seen. It is `undefined` outside a session. */
   readonly noteSeen: ((seen: readonly SeenPosition[]) => void) | undefined;

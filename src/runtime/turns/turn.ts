@@ -126,7 +126,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
    * read.
    */
   hasRun = false;
-  /** Whether the handler has read the time or a random number, so that another run may pass on other values. */
+  /** Whether the handler has drawn a random number, so that another run may pass on other values. */
   hasDrawn = false;
   /**
    * How many owners hold the follower's copy that this query reads, or 0 if this node leads the

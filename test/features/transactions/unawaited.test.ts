@@ -42,8 +42,11 @@ test("a race handles its losers", async () => {
   const [a, b, c] = s.keys;
   const races: [string, (ctx: Parameters<Script>[0]) => Promise<unknown>[], number[]][] = [
     [
-      "a call loses to a sleep",
-      (ctx) => [ctx.get(box, b).run(adding(900)), ctx.sleep(100)],
+      "a read loses to a sleep",
+      (ctx) => {
+        void s.at(c).run(script((holder) => holder.sleep(900)));
+        return [s.outside(10).then(() => Promise.race([ctx.get(box, c).count(), ctx.sleep(100)]))];
+      },
       [0, 0],
     ],
     ["a sleep loses to a call", (ctx) => [ctx.get(box, b).add(1), ctx.sleep(900)], [1, 0]],
@@ -58,4 +61,30 @@ test("a race handles its losers", async () => {
     await s.advance(1_000);
     assert.deepEqual(await s.counts(b, c), counts, name);
   }
+});
+
+test("no sleep cuts off a call of a handler", async () => {
+  await using s = await openScripts();
+  const [a, b, c] = s.keys;
+  await s.run(a, async (ctx) => {
+    const move = async (): Promise<void> => {
+      await ctx.get(box, b).run(adding(50));
+      await ctx.get(box, c).run(adding(6_000));
+    };
+    move().catch(() => undefined);
+    await ctx.sleep(20);
+  });
+  assert.deepEqual(await s.counts(b, c), [1, 1]);
+});
+
+test("a handler without state that fails in this way does not deny its calls", async () => {
+  await using s = await openScripts();
+  const careless = script(async (ctx) => {
+    void ctx.get(box, "b").run(adding(0, refuse));
+    await ctx.get(box, "a").add(1);
+  });
+  await assert.rejects(s.client.get("relay", "r").run(careless), {
+    indeterminate: true,
+    message: /its calls are not undone/,
+  });
 });

@@ -212,6 +212,27 @@ export const brokenRules: Readonly<Record<string, BrokenRule>> = {
     scenario: scenarios.sleeps,
     trace: "go 1; call 1 0; answer 1 0; go 1; call 1 0; answer 1 0; go 1; call 1 1",
   },
+  sleepReleasesGuards: {
+    fault: "a sleep releases the guard of a function that the handler has changed",
+    promise: "X8",
+    scenario: scenarios.guardedSleeps,
+    trace:
+      "go 0; call 0 3; answer 0 3; go 0; go 0; call 0 0; answer 0 0; go 0; call 0 2; answer 0 2; go 1; call 1 3; answer 1 3; go 1; go 1; call 1 1; answer 1 1; go 1; call 1 2; answer 1 2",
+  },
+  onlyTheFirstWounds: {
+    fault: "an attempt that has slept wounds nobody while another is ahead of it",
+    promise: "X3",
+    scenario: scenarios.lines,
+    trace:
+      "go 0; call 0 0; answer 0 0; go 0; call 0 1; answer 0 1; release 0 1; go 1; call 1 1; go 2; call 2 1",
+  },
+  raisesLocksLast: {
+    fault: "an attempt that has slept raises its lock behind a call that waits for that lock",
+    promise: "X3",
+    scenario: scenarios.lines,
+    trace:
+      "go 0; call 0 0; answer 0 0; go 0; call 0 1; answer 0 1; release 0 1; go 2; call 2 1; answer 2 1; go 2; go 2; go 2; go 2; sweep 1; wake 0; go 0; call 0 1; answer 0 1; go 1; call 1 1",
+  },
   searchesUnguarded: {
     fault: "a search does not lock its function's guard",
     promise: "X8",

@@ -138,6 +138,7 @@ export const transactionModel: Model = {
     queues: lockSearchOf(scenarios.queues, 3),
     timeouts: lockSearchOf(scenarios.timeouts, 1),
     sleeps: lockSearchOf(scenarios.sleeps, 2, { go: 8, wake: 1 }),
+    lines: lockSearchOf(scenarios.lines, 2, { go: 8, wake: 1 }),
     guards: lockSearchOf(scenarios.guards, 2),
   },
 };

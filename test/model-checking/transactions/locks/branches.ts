@@ -25,7 +25,7 @@ export function arrive(world: World, broken: Switches, at: number, call: Call): 
   const branch = branchOf(world, at, attempt);
   if (!broken["undoesOnlyToPrepare"]) undo(world, broken, at, call);
   if (branch.abandoned.includes(name) && !broken["servesAbandoned"]) return;
-  if (mayRun(world.keys[at]!, call)) return run(world, at, call);
+  if (mayRun(world.keys[at]!, broken, call)) return run(world, at, call);
   world.keys[at]!.waiting.push(call);
   if (verb === "own") return;
   send(world, { type: "waits", attempt, at });
@@ -66,12 +66,13 @@ export function drop({ keys }: World, at: number, attempt: Attempt): void {
  */
 export function serve(world: World, broken: Switches, at: number): void {
   const key = world.keys[at]!;
-  for (let call; (call = key.waiting.find((each) => mayRun(key, each)));) {
+  for (let call; (call = key.waiting.find((each) => mayRun(key, broken, each)));) {
     endWait(world, at, call);
     run(world, at, call);
   }
   if (broken["woundsNobody"]) return;
   for (const call of key.waiting.filter(({ verb }) => verb !== "own")) {
+    if (broken["onlyTheFirstWounds"] && isBehindAny(key, broken, call)) continue;
     for (const holder of key.branches) {
       if (!isOlder(call, holder) || holder.isPlain || holder.hasReportedWound) continue;
       if (modeOf(holder) === "none") continue;
@@ -96,12 +97,24 @@ function excludes(holder: Branch, call: Call): boolean {
   return modeOf(holder) === "exclusive" || (modeOf(holder) === "shared" && isExclusive(call));
 }
 
-/** Calls wait in the order of their age, unless their attempt already has the lock that they need. */
-function mayRun({ intent, branches, waiting }: Key, call: Call): boolean {
-  const mode = modeOf(branches.find(({ attempt }) => attempt === call.attempt)!);
+/** Calls wait in line, unless their attempt already has the lock that they need. */
+function mayRun(key: Key, broken: Switches, call: Call): boolean {
+  const mode = heldBy(key, call);
   if (mode === "exclusive" || (mode === "shared" && !isExclusive(call))) return true;
-  const isHeld = intent !== null || branches.some((holder) => excludes(holder, call));
-  return !isHeld && !waiting.some((other) => isOlder(other, call));
+  const isHeld = key.intent !== null || key.branches.some((holder) => excludes(holder, call));
+  return !isHeld && !isBehindAny(key, broken, call);
+}
+
+const heldBy = ({ branches }: Key, call: Call): Hold["mode"] =>
+  modeOf(branches.find(({ attempt }) => attempt === call.attempt)!);
+
+/** The line is in the order of age. Attempts that have slept follow in the order of arrival, except to raise a lock. */
+function isBehindAny(key: Key, broken: Switches, call: Call): boolean {
+  const isLate = (one: Call): boolean =>
+    one.hasSlept && (heldBy(key, one) === "none" || broken["raisesLocksLast"] === true);
+  if (!isLate(call)) return key.waiting.some((other) => !isLate(other) && isOlder(other, call));
+  const place = key.waiting.indexOf(call);
+  return key.waiting.some((other, at) => !isLate(other) || place < 0 || at < place);
 }
 
 function endWait(world: World, at: number, call: Call): void {

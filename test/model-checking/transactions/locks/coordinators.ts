@@ -38,7 +38,16 @@ export function goOn(world: World, broken: Switches, run: Run, handler: readonly
   promote(world, broken, run);
   const { attempt, abandoned } = run;
   run.open = `T${attempt}/${run.callCount++}`;
-  const call = { attempt, name: run.open, verb, keys, abandoned: [...abandoned], seen: [] };
+  const hasSlept = run.slept.length > 0;
+  const call = {
+    attempt,
+    name: run.open,
+    verb,
+    keys,
+    abandoned: [...abandoned],
+    hasSlept,
+    seen: [],
+  };
   send(world, { type: "call", attempt, at: keys[0]!, call });
   return true;
 }
@@ -74,7 +83,8 @@ export function takeAnswer(world: World, broken: Switches, call: Call): void {
 function sleep(world: World, broken: Switches, run: Run): void {
   const { attempt, answered } = run;
   const namesOf = (calls: readonly Call[]) => calls.map(({ name }) => name);
-  const reads = answered.filter(({ verb }) => !isChange(verb));
+  const keepsGuard = answered.some(({ verb }) => isChange(verb)) && !broken["sleepReleasesGuards"];
+  const reads = answered.filter(({ verb }) => !isChange(verb) && !(verb === "guard" && keepsGuard));
   Object.assign(run, { isAsleep: true, slept: namesOf(reads) });
   if (broken["sleepsWithLocks"]) return;
   const released = broken["sleepReleasesChanges"] ? answered : reads;

@@ -39,12 +39,30 @@ export const scenarios = {
     ],
   },
 
+  /** The oldest handler sleeps, and then stands in line behind the youngest, for a key of the third. */
+  lines: {
+    handlers: [
+      [["change", 0], ["poll", 1], ["change", 1]],
+      [["change", 1], ["change", 0]],
+      [["change", 1]],
+    ],
+  },
+
   /** Two handlers search and then add a match. A third adds one before it searches. */
   guards: {
     handlers: [
       [["search", 0, 1, 2], ["change", 0]],
       [["search", 0, 1, 2], ["change", 1]],
       [["own", 2], ["search", 0, 1, 2], ["change", 0]],
+    ],
+  },
+
+  /** Two handlers search, add a match, and then sleep until a third has changed another key. */
+  guardedSleeps: {
+    handlers: [
+      [["search", 0, 1], ["change", 0], ["poll", 2]],
+      [["search", 0, 1], ["change", 1], ["poll", 2]],
+      [["change", 2]],
     ],
   },
 } as const satisfies Record<string, Scenario>;

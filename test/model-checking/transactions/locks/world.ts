@@ -31,6 +31,8 @@ export interface Call {
   readonly keys: readonly number[];
   /** The calls that the caller had given up when it made this one. */
   readonly abandoned: readonly string[];
+  /** Whether the caller has slept, and so goes to the end of the line. */
+  readonly hasSlept: boolean;
   /** The state that the call has found at each of its keys so far. */
   readonly seen: readonly (readonly string[])[];
 }
