@@ -13,7 +13,7 @@ import { lastCatches, recordCatch } from "./last-catches.ts";
 import { MutantCompiler } from "./mutant-compiler.ts";
 import { plantMutant } from "./mutant-tree.ts";
 import { tableOf, type Row } from "./mutant-table.ts";
-import { cheapestFirst, seedsFor } from "./suited-seeds.ts";
+import { cheapestFirst, needsPrograms, seedsFor } from "./suited-seeds.ts";
 
 const folder = path.join(import.meta.dirname, "../mutants");
 /** Starting points of the hunts are so far apart. */
@@ -178,7 +178,9 @@ async function huntAll(mutant: Mutant, root: string, options: Options): Promise<
       if (process.stdout.isTTY) process.stdout.write(`\r${line}\x1b[K`);
       else if (seedCount % seedsPerLine === 0) console.log(line);
     };
-    const huntOn = (seeds: readonly number[]) => hunt({ seeds, workerCount, root, progress });
+    const usesPrograms = needsPrograms(mutant.name);
+    const huntOn = (seeds: readonly number[]) =>
+      hunt({ seeds, workerCount, root, usesPrograms, progress });
     // Several starts measure how hard a mutant is to find, which any other order would distort.
     const found = await (starts === 1
       ? huntLikeliest(mutant, seedsMax, huntOn)
@@ -199,7 +201,8 @@ async function huntLikeliest(
   const last = [lastCatches()[name] ?? []].flat();
   const again = await huntOn(last);
   if (again !== undefined) return again;
-  const suited = cheapestFirst(seedsFor(name, 1, Math.max(count, seedsDefault)));
+  const seeds = seedsFor(name, 1, Math.max(count, seedsDefault));
+  const suited = needsPrograms(name) ? seeds : cheapestFirst(seeds);
   const found = await huntOn(
     suited.filter((seed) => !last.includes(seed)).slice(0, count - last.length),
   );

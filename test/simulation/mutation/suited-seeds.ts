@@ -41,8 +41,8 @@ const needs: readonly Need[] = [
   [(s) => s.chainCount > 0, /^stages-/],
   [(s) => s.timerCallCount > 0, /^timer-/],
   [(s) => s.relayCallCount > 0, /^stateless-/],
-  [(s) => s.renewalBurstCount > 0, /circle|^asks-of-triggers|^draws-|^unconfirmed-primary/],
-  [(s) => s.faults[0] === "ambush", /^draws-|^unconfirmed-primary/],
+  [(s) => s.renewalBurstCount > 0, /^waiting-holders|^unconfirmed-primary/],
+  [(s) => s.faults[0] === "ambush", /^unconfirmed-primary/],
   [(s) => s.slateCallCount > 0, /^reap|^delete-/],
   [(s) => (s.buggify.tombstoneMs ?? Infinity) < 3_000, /^reap/],
   [
@@ -78,6 +78,11 @@ const needs: readonly Need[] = [
   [(s) => s.faults.includes("clock-jump"), /wall-clock$/],
   [(s) => s.faults.every((fault) => fault === "join" || fault === "leave"), /^leaving-/],
 ];
+
+/** Whether a mutant needs handlers that only the generated programs have. Any of their seeds suits it. */
+export function needsPrograms(mutantName: string): boolean {
+  return /^abandoned-|^call-ids-|^callees-|^guards-|^sleeps-/.test(mutantName);
+}
 
 /** Lists the first `count` seeds from `from` on that have all that the mutant needs. */
 export function seedsFor(mutantName: string, from: number, count: number): number[] {

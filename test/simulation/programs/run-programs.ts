@@ -1,5 +1,5 @@
 /** Runs the generated programs of several seeds, in processes of their own. */
-import { runInWorkers } from "../run-seeds.ts";
+import { runInWorkers, type RunSeedsOptions } from "../run-seeds.ts";
 import type { Violation } from "./judge.ts";
 
 export interface ProgramOutcome {
@@ -20,26 +20,28 @@ interface Options {
   ended(outcome: ProgramOutcome): void;
 }
 
+const worker = "test/simulation/programs/worker.ts";
 /** Shrinking runs a program hundreds of times. */
 const hangMs = 900_000;
+
+/** Like `runSeeds`, for the generated programs. */
+export function runProgramSeeds(options: RunSeedsOptions<ProgramOutcome>): Promise<void> {
+  return runInWorkers(worker, [], options);
+}
 
 /** @throws SeedProcessError that names the seed */
 export function runPrograms(options: Options): Promise<void> {
   const { from, seedCount, workerCount, build, story } = options;
   let next = from;
-  return runInWorkers<ProgramOutcome>(
-    "test/simulation/programs/worker.ts",
-    [build ?? "", story ?? ""],
-    {
-      workerCount: Math.min(workerCount, seedCount),
-      seedCount,
-      isReadable: story !== undefined,
-      ...(story === "shrunk" && { hangMs }),
-      next: () => (next < from + seedCount ? next++ : undefined),
-      ended: (outcome) => {
-        options.ended(outcome);
-        return false;
-      },
+  return runInWorkers<ProgramOutcome>(worker, [build ?? "", story ?? ""], {
+    workerCount: Math.min(workerCount, seedCount),
+    seedCount,
+    isReadable: story !== undefined,
+    ...(story === "shrunk" && { hangMs }),
+    next: () => (next < from + seedCount ? next++ : undefined),
+    ended: (outcome) => {
+      options.ended(outcome);
+      return false;
     },
-  );
+  });
 }
