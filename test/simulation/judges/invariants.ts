@@ -21,7 +21,7 @@ export const invariants = {
   C1: "at rest all owners hold equal state",
   C2: "a counter is the sum of the calls that took effect",
   C3: "a sent call takes effect exactly as often as its sender's turn",
-  C4: "what a handler asked for took effect if the handler did, and once",
+  C4: "what a handler asked for took effect exactly as often as the handler did",
   C5: "a call sees every call that was acknowledged before it was sent",
   C6: "what was removed does not come back",
   C7: "every call settles",

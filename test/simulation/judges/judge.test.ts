@@ -147,6 +147,19 @@ test("an inner call that is missing or doubled is C4", () => {
   assert.deepEqual(judged(2), ["C4"]);
 });
 
+test("an inner call that stays without its caller is C4", () => {
+  const answer = {
+    type: "failed",
+    code: "aborted",
+    indeterminate: true,
+    message: "",
+    at: 2,
+    order: 2,
+  } as const;
+  const asker: CallRecord = { ...call, operation: "ask", targets: [["vault", "t"]], answer };
+  assert.deepEqual(verdict(historyOf([asker]), { "vault/t": looks({ "1?": 1 }) }), ["C4"]);
+});
+
 test("a call that misses what was acknowledged before it was sent is C5", () => {
   const second: CallRecord = { ...call, id: "2", sentOrder: 3, answer: okAnswer(4, ["2"]) };
   const state = { "vault/k": looks({ 1: 1, 2: 1 }) };

@@ -258,8 +258,8 @@ class Judgement {
       id = askedId(id);
       const count = this.#effects(name, key, id);
       isStrict &&= this.isStrict(name);
-      const isLost = above > 0 && count === 0 && !this.#isLossy;
-      const holds = !isStrict || (!isLost && (count <= 1 || !call.isProtected));
+      const isHalfDone = count !== above && !this.#isLossy;
+      const holds = !isStrict || (!isHalfDone && (count <= 1 || !call.isProtected));
       this.#violations.check("C4", holds, () => {
         const times = `${count} times at ${name}/${key} and ${above} times above`;
         return `${nameOf(call)}: ${id} took effect ${times}`;

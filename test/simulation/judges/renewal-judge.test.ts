@@ -10,7 +10,7 @@ const right = { receipts: once, ann: { ...once, "r10 0 7": 1 }, front: once };
 
 function broken(changes: object, entries: Record<string, Record<string, number>>): string[] {
   const usual = { plan, dueAt: 8_000, isCalm: true, mayCircle: false, errors: [], answer: "ok" };
-  const renewal = { ...usual, ...changes } as never;
+  const renewal = { ...usual, chargeCount: 0, ...changes } as never;
   const violations = new Violations();
   judgeEntries(renewal, (key) => entries[key] ?? {}, violations);
   judgeWaits(renewal, violations);
@@ -29,11 +29,11 @@ test("it runs if it was begun, and not if that was refused", () => {
   assert.deepEqual(broken({ answer: "failed" }, right), ["C39"]);
 });
 
-test("a timer that was cancelled late may have charged once, and one cancelled early not at all", () => {
-  assert.deepEqual(broken({ cancelledAt: 7_500 }, { ann: once }), []);
-  assert.deepEqual(broken({ cancelledAt: 7_500 }, { ann: { "r1 0 5": 2 } }), ["C39"]);
+test("a timer that was cancelled late leaves no charge, and one cancelled early calls nobody", () => {
+  assert.deepEqual(broken({ cancelledAt: 7_500, chargeCount: 1 }, {}), []);
+  assert.deepEqual(broken({ cancelledAt: 7_500 }, { ann: once }), ["C39"]);
   assert.deepEqual(broken({ cancelledAt: 3_000 }, {}), []);
-  assert.deepEqual(broken({ cancelledAt: 3_000 }, { ann: once }), ["C40"]);
+  assert.deepEqual(broken({ cancelledAt: 3_000, chargeCount: 1 }, {}), ["C40"]);
 });
 
 test("without faults, only a circle aborts a call, and none waits for its deadline", () => {

@@ -15,6 +15,8 @@ export interface Renewal {
   readonly isRushed?: boolean;
   /** The errors of the nested calls of all its runs. */
   readonly errors: ErrorCode[];
+  /** How many runs have charged its account, including those that were undone. */
+  chargeCount: number;
   answer: "ok" | "failed" | "unknown";
   /** When its timer was reported as cancelled; `Infinity` if that has an unknown outcome. */
   cancelledAt: number | undefined;
@@ -36,15 +38,13 @@ export function judgeEntries(renewal: Renewal, entriesAt: EntriesAt, violations:
     return `${nameOf(plan)}, answered ${answer}: ${where.join(", ")}`;
   };
   const [receipts = []] = booked;
-  // A run that was cut short may have charged before its timer was cancelled.
+  const isCancelled = cancelledAt !== undefined && receipts.length === 0;
   const isRight =
-    cancelledAt !== undefined && receipts.length === 0
-      ? booked.every(({ length }) => length <= 1) && new Set(booked.flat()).size <= 1
-      : isRunCountRight(renewal, receipts.length) &&
-        booked.every((entries) => entries.join() === receipts.join());
+    (isCancelled || isRunCountRight(renewal, receipts.length)) &&
+    booked.every((entries) => entries.join() === receipts.join());
   violations.check("C39", isRight, what);
   if (cancelledAt === undefined || cancelledAt > dueAt - cancelMarginMs) return;
-  violations.check("C40", booked.flat().length === 0, () => {
+  violations.check("C40", renewal.chargeCount === 0, () => {
     return `${what()}; it was cancelled ${(dueAt - cancelledAt).toFixed(0)} ms before it was due`;
   });
 }

@@ -63,11 +63,10 @@ export class RenewalCalls {
   readonly #random;
   readonly #renewals = new Map<string, Renewal>();
   #setting!: Setting;
-  #chargeCount = 0;
 
   readonly #functions = renewalFunctions({
     charged: (plan) => {
-      this.#chargeCount += 1;
+      this.#renewals.get(plan.id)!.chargeCount += 1;
       if (this.#random() >= deposedShare) return;
       this.#after(0, () => this.#setting.faults.depose(this.#partitionOf(plan)));
     },
@@ -88,7 +87,7 @@ export class RenewalCalls {
     const renewals = [...this.#renewals.values()];
     const inCircles = renewals.filter(({ isCalm, mayCircle }) => isCalm && mayCircle);
     return {
-      "charges by background runs": this.#chargeCount,
+      "charges by background runs": renewals.reduce((sum, one) => sum + one.chargeCount, 0),
       "background runs cut short": renewals.flatMap(({ errors }) => errors).length,
       "circles broken": inCircles.filter(({ errors }) => errors.includes("aborted")).length,
     };
@@ -178,6 +177,7 @@ export class RenewalCalls {
       dueAt,
       isRushed: trigger === "send" && this.#scenario.buggify.deliveryWindowMs !== undefined,
       errors: [],
+      chargeCount: 0,
       answer: "unknown",
       cancelledAt: undefined,
     };
