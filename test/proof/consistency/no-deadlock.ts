@@ -8,7 +8,7 @@
  *
  * Every call has to be answered, none by its deadline, and every visit to be counted once.
  *
- * Control: nobody is refused, so that chains which wait for each other do so until their deadlines.
+ * Control: nobody gives way, so that chains which wait for each other do so until their deadlines.
  */
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
@@ -86,11 +86,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
 /** Whoever comes waits, whoever it has to wait for. */
 function patientPlant(): Plant {
   const plant = Plant.create();
-  plant.change(
-    "src/runtime/turns/deadlock-detector.ts",
-    "if (!mayDeadlock(queue)) return;",
-    "return;",
-  );
+  plant.change("src/features/transactions/key-locks.ts", "holder.wound();", "continue;");
   return plant;
 }
 
@@ -225,6 +221,6 @@ function sumOf(all: readonly NodeStatus[], of: (status: NodeStatus) => number): 
 }
 
 export const proof: Proof = {
-  control: "nobody is refused: chains that wait for each other do so until their deadlines",
+  control: "nobody gives way: chains that wait for each other do so until their deadlines",
   run,
 };

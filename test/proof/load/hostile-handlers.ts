@@ -155,8 +155,8 @@ function careless(): Plant {
   );
   plant.change(
     file,
-    "      this.#confirmFailure(turn, error, notes);\n",
-    "      this.answers.failWhenConfirmed(turn, error, kept, false);\n",
+    "      this.#confirmFailure(turn, error);\n",
+    "      this.answers.failWhenConfirmed(turn, error, kept);\n",
   );
   return plant;
 }

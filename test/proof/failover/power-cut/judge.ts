@@ -124,12 +124,8 @@ function judgeConsequence({ from, input }: DeedRecord, done: number, followed: n
   const example = `${name} (${from}, ${consequence})`;
   if (followed > 0) count("consequences");
   if (followed > 1) fault("consequences that count twice", example);
-  // What a call awaits is a call of its own: either may be lost alone, if it was answered from memory.
-  const areOne = consequence !== "awaited" || from === "durable";
-  if (areOne && done > 0 && followed === 0) fault("consequences lost", example);
-  if (consequence !== "awaited" && done === 0 && followed > 0) {
-    fault("consequences without a cause", example);
-  }
+  if (done > 0 && followed === 0) fault("consequences lost", example);
+  if (done === 0 && followed > 0) fault("consequences without a cause", example);
 }
 
 function judgeAnswered({ from, answer, input }: DeedRecord, done: number): void {
