@@ -45,6 +45,8 @@ class Stage implements World {
   readonly #replies = new Map<string, readonly Claim[] | "failed">();
   /** The jobs in the order in which their runs began. */
   readonly #begun: Job[] = [];
+  /** The calls that nodes have made in place of a client. */
+  readonly #ownCalls: { readonly node: string; fail(): void }[] = [];
   readonly #program: Program;
   #cluster!: Cluster;
   /** The node that a split has cut off. */
@@ -134,12 +136,25 @@ class Stage implements World {
           cutOff === undefined
             ? cluster.client.get(functionName, key)
             : cluster.node(cutOff).get(functionName, key);
-        this.#replies.set(name, (await handle.with(options).run({ tag: name })).report);
+        const reply = handle.with(options).run({ tag: name });
+        const { report } = await (cutOff === undefined
+          ? reply
+          : this.#unlessCrashed(cutOff, reply));
+        this.#replies.set(name, report);
       }
     };
     await this.#insist(name, call, (error) => {
       if (caller === "client" && !error.indeterminate) this.#replies.set(name, "failed");
       return caller !== "client";
+    });
+  }
+
+  /** Fails a node's own call if that node crashes, because nothing else would ever settle it. */
+  #unlessCrashed<T>(node: string, call: PromiseLike<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const error = Object.assign(new Error(`${node} has crashed`), { indeterminate: true });
+      this.#ownCalls.push({ node, fail: () => reject(error) });
+      call.then(resolve, reject);
     });
   }
 
@@ -215,6 +230,7 @@ class Stage implements World {
         cluster.nodes.map(({ id }) => id).filter((id) => id !== node),
       );
     } else cluster[type](node);
+    if (type === "crash") for (const call of this.#ownCalls) if (call.node === node) call.fail();
     await cluster.advance(forMs);
     this.trace(`FAULT ends: ${node} is back`);
     this.#cutOff = undefined;
