@@ -91,7 +91,7 @@ export const invariants = {
   L1: "after the faults stop every call succeeds within 30 s",
   L2: "after the faults stop calls that ask each other are answered within 10 s",
   L3: "after the faults stop no circle of calls lasts until a deadline",
-  L4: "after the faults stop no call is aborted for a busy key, unless there is a circle",
+  L4: "after the faults stop no handler runs again once it has all its locks",
   L5: "while one node, link or disk half works, every key is served again within 30 s",
   L6: "no task, send, timer or event fails for good while parts only half work",
   B1: "every queue stays within its bound",

@@ -10,7 +10,7 @@ const right = { receipts: once, ann: { ...once, "r10 0 7": 1 }, front: once };
 
 function broken(changes: object, entries: Record<string, Record<string, number>>): string[] {
   const usual = { plan, dueAt: 8_000, isCalm: true, mayCircle: false, errors: [], answer: "ok" };
-  const renewal = { ...usual, chargeCount: 0, ...changes } as never;
+  const renewal = { ...usual, chargeCount: 0, servedCount: 1, ...changes } as never;
   const violations = new Violations();
   judgeEntries(renewal, (key) => entries[key] ?? {}, violations);
   judgeWaits(renewal, violations);
@@ -36,9 +36,9 @@ test("a timer that was cancelled late leaves no charge, and one cancelled early 
   assert.deepEqual(broken({ cancelledAt: 3_000, chargeCount: 1 }, {}), ["C40"]);
 });
 
-test("without faults, only a circle aborts a call, and none waits for its deadline", () => {
-  assert.deepEqual(broken({ errors: ["aborted"] }, right), ["L4"]);
-  assert.deepEqual(broken({ errors: ["aborted"], mayCircle: true }, right), []);
+test("without faults, a run with all its locks is the last, and no call waits for its deadline", () => {
+  assert.deepEqual(broken({ servedCount: 2 }, right), ["L4"]);
+  assert.deepEqual(broken({ errors: ["aborted"] }, right), []);
   assert.deepEqual(broken({ errors: ["deadline_exceeded"], mayCircle: true }, right), ["L3"]);
   assert.deepEqual(broken({ errors: ["aborted", "deadline_exceeded"], isCalm: false }, right), []);
 });

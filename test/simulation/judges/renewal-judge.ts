@@ -17,6 +17,8 @@ export interface Renewal {
   readonly errors: ErrorCode[];
   /** How many runs have charged its account, including those that were undone. */
   chargeCount: number;
+  /** How many runs have got all their locks. */
+  servedCount: number;
   answer: "ok" | "failed" | "unknown";
   /** When its timer was reported as cancelled; `Infinity` if that has an unknown outcome. */
   cancelledAt: number | undefined;
@@ -51,12 +53,14 @@ export function judgeEntries(renewal: Renewal, entriesAt: EntriesAt, violations:
 
 /** L3 and L4. */
 export function judgeWaits(renewal: Renewal, violations: Violations): void {
-  const { plan, isCalm, mayCircle, isRushed = false, errors } = renewal;
+  const { plan, isCalm, isRushed = false, errors, servedCount } = renewal;
   if (!isCalm) return;
   const what = (): string =>
     `${nameOf(plan)}, which calls ${plan.path.join(" → ")}, met ${errors.join(", ")}`;
   violations.check("L3", isRushed || !errors.includes("deadline_exceeded"), what);
-  if (!mayCircle) violations.check("L4", !errors.includes("aborted"), what);
+  violations.check("L4", isRushed || servedCount <= plan.runCount, () => {
+    return `${nameOf(plan)} had all its locks in ${servedCount} runs, but needs ${plan.runCount}`;
+  });
 }
 
 /** Lists the entries of one subscription in order, each as often as it was booked. */

@@ -70,6 +70,7 @@ export class RenewalCalls {
       if (this.#random() >= deposedShare) return;
       this.#after(0, () => this.#setting.faults.depose(this.#partitionOf(plan)));
     },
+    served: ({ id }) => void (this.#renewals.get(id)!.servedCount += 1),
     failed: ({ id }, { code }) => void this.#renewals.get(id)!.errors.push(code),
   });
 
@@ -178,6 +179,7 @@ export class RenewalCalls {
       isRushed: trigger === "send" && this.#scenario.buggify.deliveryWindowMs !== undefined,
       errors: [],
       chargeCount: 0,
+      servedCount: 0,
       answer: "unknown",
       cancelledAt: undefined,
     };

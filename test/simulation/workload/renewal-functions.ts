@@ -29,6 +29,8 @@ export interface Plan {
 export interface RenewalWitness {
   /** A run has charged its account, and is about to call the busy keys. */
   charged(plan: Plan): void;
+  /** A run has made all its calls, and keeps their keys for a while. */
+  served(plan: Plan): void;
   failed(plan: Plan, error: LatticeError): void;
 }
 
@@ -107,5 +109,7 @@ async function charge(
     if (error instanceof LatticeError) witness.failed(plan, error);
     throw error;
   }
+  witness.served(plan);
+  await ctx.sleep(holdMs);
   ctx.send(till, receiptsKey).book({ entry, path: [], holdMs: 0 });
 }
