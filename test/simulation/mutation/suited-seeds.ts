@@ -41,7 +41,7 @@ const needs: readonly Need[] = [
   [(s) => s.chainCount > 0, /^stages-/],
   [(s) => s.timerCallCount > 0, /^timer-/],
   [(s) => s.relayCallCount > 0, /^stateless-/],
-  [(s) => s.renewalBurstCount > 0, /holders-|^unconfirmed-primary/],
+  [(s) => s.renewalBurstCount > 0, /^waiting-holders|^unconfirmed-primary/],
   [(s) => s.faults[0] === "ambush", /^unconfirmed-primary/],
   [(s) => s.slateCallCount > 0, /^reap|^delete-/],
   [(s) => (s.buggify.tombstoneMs ?? Infinity) < 3_000, /^reap/],
