@@ -15,6 +15,10 @@ export interface Renewal {
   readonly isRushed?: boolean;
   /** The errors of the nested calls of all its runs. */
   readonly errors: ErrorCode[];
+  /** How many runs have charged its account, including those that were undone. */
+  chargeCount: number;
+  /** How many runs have got all their locks. */
+  servedCount: number;
   answer: "ok" | "failed" | "unknown";
   /** When its timer was reported as cancelled; `Infinity` if that has an unknown outcome. */
   cancelledAt: number | undefined;
@@ -36,27 +40,27 @@ export function judgeEntries(renewal: Renewal, entriesAt: EntriesAt, violations:
     return `${nameOf(plan)}, answered ${answer}: ${where.join(", ")}`;
   };
   const [receipts = []] = booked;
-  // A run that was cut short may have charged before its timer was cancelled.
+  const isCancelled = cancelledAt !== undefined && receipts.length === 0;
   const isRight =
-    cancelledAt !== undefined && receipts.length === 0
-      ? booked.every(({ length }) => length <= 1) && new Set(booked.flat()).size <= 1
-      : isRunCountRight(renewal, receipts.length) &&
-        booked.every((entries) => entries.join() === receipts.join());
+    (isCancelled || isRunCountRight(renewal, receipts.length)) &&
+    booked.every((entries) => entries.join() === receipts.join());
   violations.check("C39", isRight, what);
   if (cancelledAt === undefined || cancelledAt > dueAt - cancelMarginMs) return;
-  violations.check("C40", booked.flat().length === 0, () => {
+  violations.check("C40", renewal.chargeCount === 0, () => {
     return `${what()}; it was cancelled ${(dueAt - cancelledAt).toFixed(0)} ms before it was due`;
   });
 }
 
 /** L3 and L4. */
 export function judgeWaits(renewal: Renewal, violations: Violations): void {
-  const { plan, isCalm, mayCircle, isRushed = false, errors } = renewal;
+  const { plan, isCalm, isRushed = false, errors, servedCount } = renewal;
   if (!isCalm) return;
   const what = (): string =>
     `${nameOf(plan)}, which calls ${plan.path.join(" → ")}, met ${errors.join(", ")}`;
   violations.check("L3", isRushed || !errors.includes("deadline_exceeded"), what);
-  if (!mayCircle) violations.check("L4", !errors.includes("aborted"), what);
+  violations.check("L4", isRushed || servedCount <= plan.runCount, () => {
+    return `${nameOf(plan)} had all its locks in ${servedCount} runs, but needs ${plan.runCount}`;
+  });
 }
 
 /** Lists the entries of one subscription in order, each as often as it was booked. */
