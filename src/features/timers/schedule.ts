@@ -23,7 +23,7 @@ import { active, checkEnd, checkOwnShare, writing } from "../../runtime/context/
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { nextTimeOf } from "../../state/envelope/calendar.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
-import { timerInputBytesMax, type TimerSetting } from "../../state/envelope/timers.ts";
+import { timersMax, timerInputBytesMax, type TimerSetting } from "../../state/envelope/timers.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { outboxSender } from "../../runtime/outbox/outbox-caller.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";

@@ -1,4 +1,4 @@
-/** Work with an idempotency key gets random ids for its timers. They must not change the `ctx.callId` of its calls. */
+/** Work with an idempotency key gets new ids for its timers in each run. They must not change the `ctx.callId` of its calls. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction } from "../../../src/entry/main.ts";

@@ -90,3 +90,21 @@ test("the deadlines that a send misses during an outage do not count", async () 
   await s.advance(3 * deadlineMs);
   assert.deepEqual([s.failedSends(), await s.counts(b, c)], [[], [1, 1]]);
 });
+
+test("a callee's own deadline counts, and a slow callee that holds no key does not", async () => {
+  await using s = await openScripts();
+  const slow = script((ctx) => ctx.sleep(2 * deadlineMs));
+  const holding = script(async (ctx) => {
+    await ctx.get(box, "account").add(1);
+    await ctx.get(box, "slow").run(slow);
+  });
+  await s.run("sender", (ctx) => {
+    ctx.send(patient, "holder").run(holding);
+    ctx.send(box, "mailer").run(script((own) => own.get(relay, "mail").run(slow)));
+  });
+  await s.advance(12 * deadlineMs);
+  assert.deepEqual(
+    s.failedSends().map(({ target }) => target),
+    ["patient/holder"],
+  );
+});

@@ -1,7 +1,7 @@
-/** A sleep releases the guard of a search, unless the handler has changed the searched function. */
+/** Who holds the guard of a search, and for how long. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { box, openScripts, script, type Script } from "./scripts.ts";
+import { box, openScripts, script, type Context, type Script } from "./scripts.ts";
 
 const bookings: Record<string, [guest: "cart" | "box", book: Script]> = {
   "by a call": ["cart", (ctx) => ctx.get(box, `room of ${ctx.key}`).add(1)],
@@ -20,3 +20,18 @@ for (const [how, [guest, book]] of Object.entries(bookings)) {
     assert.equal((await s.client.total("box", { where })).count, 1);
   });
 }
+
+test("a partial total waits for no guard", async () => {
+  await using s = await openScripts();
+  const booking = async (ctx: Context): Promise<void> => {
+    await ctx.total(box);
+    ctx.state.count.add(1);
+    await s.outside(1_000);
+  };
+  await s.run("first", booking);
+  const second = s.run("second", booking);
+  await s.advance(100);
+  const counting: Script = async (ctx) => (await ctx.total(box, { partial: true })).count;
+  assert.ok((await s.msOf(() => s.run("reader", counting))) < 100);
+  await second;
+});
