@@ -25,8 +25,8 @@ export interface WantedLock extends Lock {
   readonly owner: Holder | undefined;
   mode: LockMode;
   readonly wanted: LockMode;
-  /** What decides its place in line. That is its owner's rank, or a later one if the owner has slept. */
-  readonly place: Rank;
+  /** Whether it goes behind all that wait already, because its owner has slept (rule T11). */
+  readonly isLate: boolean;
   granted(): void;
   /** Is called instead of `granted` if the call could not end in time. */
   shed(): void;
@@ -44,8 +44,11 @@ export class KeyLocks {
     const [queue, locks] = this.#locksOn(lock);
     const { wanted, shedder } = locks;
     if (lock.mode === "shared") locks.expectsWrites = true;
-    if (lock.place !== lock.owner!.rank) locks.hasSleepers = true;
-    const aheadCount = wanted.findLastIndex(({ place }) => !precedes(lock.place, place)) + 1;
+    locks.hasSleepers ||= lock.isLate;
+    const { rank } = lock.owner!;
+    const aheadCount = lock.isLate
+      ? wanted.length
+      : wanted.findLastIndex(({ owner }) => !precedes(rank, owner!.rank)) + 1;
     if (lock.mode === "none" && shedder?.isHopeless(allowedOf(lock), aheadCount) === true)
       return lock.shed();
     wanted.splice(aheadCount, 0, lock);
@@ -88,7 +91,7 @@ export class KeyLocks {
       lock.granted();
     if (queue.locks === undefined) return;
     const { held, wanted, hasSleepers } = locksOf(queue)!;
-    if (this.#runtime.settings.checksAll) check(held, wanted);
+    if (this.#runtime.settings.checksAll) check(held, hasSleepers ? [] : wanted);
     if (wanted.length === 0) return;
     const oldest = hasSleepers ? oldestOf(wanted) : wanted[0]!.owner!.rank;
     const holders = held.flatMap(({ owner }) => owner ?? []);
@@ -115,13 +118,19 @@ export class KeyLocks {
     if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive")) return false;
     if (lock.mode === "none") {
       const { first } = queue;
-      if (first !== undefined && isYounger(lock.place, this.#ageOf(first))) return false;
+      if (first !== undefined && this.#goesFirst(first, lock)) return false;
       held.push(lock);
       shedder?.noteGranted(this.#now());
     }
     assert(mode !== "exclusive" || held.length === 1, "an exclusive lock has no other beside it");
     lock.mode = mode;
     return true;
+  }
+
+  /** Whether a turn that waits in a key's queue gets the key before a lock. One that has given way has a part. */
+  #goesFirst(turn: Turn, lock: WantedLock): boolean {
+    const wasWaiting = turn.part === undefined && turn.request.arrivedAt <= lock.wantedAt;
+    return (lock.isLate && wasWaiting) || isYounger(lock.owner!.rank, this.#ageOf(turn));
   }
 
   /** The age of a waiting turn. One that has none yet counts from its arrival. */
@@ -161,8 +170,8 @@ function check(held: readonly WantedLock[], wanted: readonly WantedLock[]): void
   const isShared = byAttempts.length < 2 || byAttempts.every(({ mode }) => mode === "shared");
   assert(isShared, "only readers share a key");
   const isInOrder = (lock: WantedLock, at: number): boolean =>
-    at === 0 || !precedes(lock.place, wanted[at - 1]!.place);
-  assert(wanted.every(isInOrder), "T1: transactions wait in the order of their places");
+    at === 0 || !precedes(lock.owner!.rank, wanted[at - 1]!.owner!.rank);
+  assert(wanted.every(isInOrder), "T1: transactions wait in the order of their age");
 }
 
 function oldestOf(wanted: readonly WantedLock[]): Rank {

@@ -11,7 +11,6 @@ import type { Entity } from "../../state/entity.ts";
 import { locksLost, tooManyWaiting } from "./failures.ts";
 import { isBelowAny, mayCross } from "./call-paths.ts";
 import type { Holder, KeyLocks, WantedLock } from "./key-locks.ts";
-import type { Rank } from "./messages.ts";
 
 /** A call that needs the key. The calls of one attempt use it one at a time, but a query only until it begins. */
 export interface KeyUser {
@@ -67,8 +66,6 @@ export class LockedKey implements WantedLock {
   readonly #runtime: Runtime;
   readonly #locks: KeyLocks;
   readonly #code: RegisteredFunction | undefined;
-  /** The rank of an attempt that has slept, as if it had begun when it came back for this key. */
-  readonly #lateRank: Rank | undefined;
   #sequence = 0;
   #steps: Step[] = [];
   /** The index of the step that runs or waits for the lock. The earlier ones have ended. */
@@ -93,15 +90,11 @@ export class LockedKey implements WantedLock {
     this.owner = owner;
     const isKnown = owner !== undefined && registry.has(address.functionName);
     this.#code = isKnown ? registry.find(address.functionName) : undefined;
-    this.#lateRank =
-      owner?.hasSlept === true
-        ? { ...owner.rank, ageTime: runtime.store.timeAt(runtime.platform.clock.now()) }
-        : undefined;
   }
 
-  /** A lock that is raised goes by its age, or it could wait behind a call that waits for it (rule T11). */
-  get place(): Rank {
-    return (this.mode === "none" ? this.#lateRank : undefined) ?? this.owner!.rank;
+  /** A lock that is raised is never late, or it could stand behind a call that waits for it. */
+  get isLate(): boolean {
+    return this.mode === "none" && this.owner!.hasSlept;
   }
 
   get hasReplacedCode(): boolean {

@@ -226,6 +226,13 @@ export const brokenRules: Readonly<Record<string, BrokenRule>> = {
     trace:
       "go 0; call 0 0; answer 0 0; go 0; call 0 1; answer 0 1; release 0 1; go 1; call 1 1; go 2; call 2 1",
   },
+  passesSleepers: {
+    fault: "an attempt that has given way gets ahead of the sleeper that has wounded it",
+    promise: "X3",
+    scenario: scenarios.victims,
+    trace:
+      "go 0; call 0 0; answer 0 0; go 0; call 0 1; answer 0 1; release 0 1; go 1; call 1 1; go 2; call 2 1",
+  },
   raisesLocksLast: {
     fault: "an attempt that has slept raises its lock behind a call that waits for that lock",
     promise: "X3",

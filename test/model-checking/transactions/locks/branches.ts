@@ -26,7 +26,7 @@ export function arrive(world: World, broken: Switches, at: number, call: Call): 
   if (!broken["undoesOnlyToPrepare"]) undo(world, broken, at, call);
   if (branch.abandoned.includes(name) && !broken["servesAbandoned"]) return;
   if (mayRun(world.keys[at]!, broken, call)) return run(world, at, call);
-  world.keys[at]!.waiting.push(call);
+  world.keys[at]!.waiting.splice(placeOf(world.keys[at]!, broken, call), 0, call);
   if (verb === "own") return;
   send(world, { type: "waits", attempt, at });
   const waiter = runningOf(world, attempt);
@@ -108,13 +108,20 @@ function mayRun(key: Key, broken: Switches, call: Call): boolean {
 const heldBy = ({ branches }: Key, call: Call): Hold["mode"] =>
   modeOf(branches.find(({ attempt }) => attempt === call.attempt)!);
 
-/** The line is in the order of age. Attempts that have slept follow in the order of arrival, except to raise a lock. */
+/** A call gets in line behind all older ones. After a sleep it goes to the end, except to raise a lock. */
+function placeOf(key: Key, broken: Switches, call: Call): number {
+  const { waiting } = key;
+  if (waiting.includes(call)) return waiting.indexOf(call);
+  if (call.hasSlept && (heldBy(key, call) === "none" || broken["raisesLocksLast"]))
+    return waiting.length;
+  const isPassed = (other: Call): boolean =>
+    isOlder(call, other) || (other.hasSlept && broken["passesSleepers"] === true);
+  return waiting.findLastIndex((other) => !isPassed(other)) + 1;
+}
+
 function isBehindAny(key: Key, broken: Switches, call: Call): boolean {
-  const isLate = (one: Call): boolean =>
-    one.hasSlept && (heldBy(key, one) === "none" || broken["raisesLocksLast"] === true);
-  if (!isLate(call)) return key.waiting.some((other) => !isLate(other) && isOlder(other, call));
-  const place = key.waiting.indexOf(call);
-  return key.waiting.some((other, at) => !isLate(other) || place < 0 || at < place);
+  const ahead = key.waiting.slice(0, placeOf(key, broken, call));
+  return ahead.some(({ attempt }) => transactionOf(attempt) !== transactionOf(call.attempt));
 }
 
 function endWait(world: World, at: number, call: Call): void {

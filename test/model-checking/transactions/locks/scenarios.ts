@@ -48,6 +48,16 @@ export const scenarios = {
     ],
   },
 
+  /** Two handlers keep taking the key that the oldest polls, and then need one that it holds. */
+  victims: {
+    handlers: [
+      [["change", 0], ["poll", 1]],
+      [["change", 1], ["change", 0]],
+      [["change", 1], ["change", 0]],
+      [["change", 1]],
+    ],
+  },
+
   /** Two handlers search and then add a match. A third adds one before it searches. */
   guards: {
     handlers: [
