@@ -117,8 +117,7 @@ export class KeyLocks {
     const other = held[0] === lock ? held[1] : held[0];
     if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive")) return false;
     if (lock.mode === "none") {
-      const { first } = queue;
-      if (first !== undefined && this.#goesFirst(first, lock)) return false;
+      if (this.#isTurnNext(queue)) return false;
       held.push(lock);
       shedder?.noteGranted(this.#now());
     }
@@ -127,10 +126,15 @@ export class KeyLocks {
     return true;
   }
 
-  /** Whether a turn that waits in a key's queue gets the key before a lock. One that has given way has a part. */
-  #goesFirst(turn: Turn, lock: WantedLock): boolean {
-    const wasWaiting = turn.part === undefined && turn.request.arrivedAt <= lock.wantedAt;
-    return (lock.isLate && wasWaiting) || isYounger(lock.owner!.rank, this.#ageOf(turn));
+  /** Whether the first turn in a key's queue goes before all the locks in line. A turn that has given way has a part. */
+  #isTurnNext(queue: EntityQueue): boolean {
+    const turn = queue.first;
+    if (turn === undefined) return false;
+    const { wanted, hasSleepers } = locksOf(queue)!;
+    const isBehind = ({ isLate, wantedAt, owner }: WantedLock): boolean =>
+      (isLate && turn.part === undefined && turn.request.arrivedAt <= wantedAt) ||
+      isYounger(owner!.rank, this.#ageOf(turn));
+    return hasSleepers ? wanted.every(isBehind) : isBehind(wanted[0]!);
   }
 
   /** The age of a waiting turn. One that has none yet counts from its arrival. */
