@@ -2,28 +2,28 @@
  * `find`, `total` and `queryMany` as members of `ctx`, and of a task's `step`. They need no grant,
  * and functions pass their results on to users. So these name no key but the matches themselves.
  */
-import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { searcherOf } from "../../client/searcher.ts";
+import { mergeAskOptions, type AskOptions } from "../../definition/calling/call-options.ts";
+import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { invalid, isRecord } from "../../definition/checks/options.ts";
 import { isFunctionDefinition } from "../../definition/function-definition.ts";
-import { LatticeError } from "../../model/error.ts";
 import type { FunctionSearcher, LeftOut, SearchInput } from "../../definition/search.ts";
+import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { passOnFailure } from "../../runtime/context/ask.ts";
-import { chainFrom, readable, tooDeep } from "../../runtime/turns/call-chain.ts";
+import { locksRead } from "../../runtime/context/locking.ts";
+import { reaching } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Requester } from "../../runtime/operations.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import { chainFrom, readable, tooDeep } from "../../runtime/turns/call-chain.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { queryManyLocked, searchLocked } from "./in-transactions.ts";
 import type { OwnSearches, Searching } from "./own-searches.ts";
 import { CursorError } from "./pages/cursor.ts";
 import { noteSearched } from "./sessions.ts";
-import { mergeAskOptions, type AskOptions } from "../../definition/calling/call-options.ts";
-import { locksRead } from "../../runtime/context/locking.ts";
-import { reaching } from "../../runtime/context/member-checks.ts";
-import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 
 type Verb = keyof FunctionSearcher;
 type Method = (target: unknown, ...rest: unknown[]) => unknown;

@@ -1,21 +1,27 @@
 /** Implements the `ctx` members with which a handler manages its entity's tasks. */
+import { tooManyArguments } from "../../definition/calling/one-input.ts";
 import { checkKnownNames, didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { isRecord } from "../../definition/checks/options.ts";
-import { tooManyArguments } from "../../definition/calling/one-input.ts";
 import type { StartOptions, Tasks } from "../../definition/tasks.ts";
 import { equalJitterMs, type BackOff } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { checkEnd, checkOwnShare, withState, writing } from "../../runtime/context/member-checks.ts";
-import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { drawId } from "../../runtime/context/drawing.ts";
+import {
+  checkEnd,
+  checkOwnShare,
+  withState,
+  writing,
+} from "../../runtime/context/member-checks.ts";
+import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
+import type { Entity } from "../../state/entity.ts";
 import { FailedTasks } from "./failed-tasks.ts";
 import { changeableFailedTasks, retire, retry, supersede } from "./retry.ts";
 import {
@@ -29,7 +35,6 @@ import {
   StoredTask,
   viewsOf,
 } from "./stored-task.ts";
-import type { Entity } from "../../state/entity.ts";
 
 /**
  * The operation with which operators cancel a task. It takes the task's id, and returns whether the
@@ -245,7 +250,8 @@ function underWay({ taskRecords }: Draft, id: string): StoredTask[] {
 function checkRoom(turn: Turn, runtime: Runtime): void {
   const [count, max] = [StoredTask.all(turn.draft!.taskRecords).length, limits.tasksMax];
   if (count < max) return;
-  const countOf = (entity: Entity) => StoredTask.all(taskRecordsOf(entity, runtime.expiryNow())).length;
+  const countOf = (entity: Entity) =>
+    StoredTask.all(taskRecordsOf(entity, runtime.expiryNow())).length;
   checkOwnShare(turn, runtime, { what: "tasks", count, max }, countOf);
   throw overloaded(turn, `a key may have ${max} tasks`);
 }

@@ -9,13 +9,15 @@
  */
 import { stricterAcks, type Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
+import { earlierRunError } from "../../model/earlier-runs.ts";
 import { noop } from "../../model/empty.ts";
 import { isCutShort, type LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
+import { leftRunning } from "../../runtime/context/open-work.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { Confirmation } from "../../runtime/turns/ports.ts";
 import { answerMarginMs } from "../../runtime/turns/load-shedder.ts";
+import type { Confirmation } from "../../runtime/turns/ports.ts";
 import type { RootPart } from "../../runtime/turns/transaction-part.ts";
 import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
@@ -23,8 +25,11 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Branch } from "./branch.ts";
+import { Conflicts } from "./conflicts.ts";
+import { earlierRunOf } from "./earlier-runs.ts";
 import { excess, locksLost } from "./failures.ts";
 import { takeHomeKeys, type HomeKeys } from "./home-keys.ts";
+import type { Holder } from "./key-locks.ts";
 import { betweenTurns, isStillLed, openLed, safeAcks } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
 import {
@@ -40,17 +45,12 @@ import {
   type Prepared,
   type Ticket,
 } from "./messages.ts";
+import type { MissedDeadlines } from "./missed-deadlines.ts";
 import { commitAtOnce, fitsOneCommit } from "./one-commit.ts";
 import type { OpenChanges } from "./open-changes.ts";
 import { RootKeys } from "./root-keys.ts";
 import type { Services } from "./services.ts";
 import { guardedWritesOf, TurnCalls, type CallingPart } from "./turn-calls.ts";
-import { leftRunning } from "../../runtime/context/open-work.ts";
-import { Conflicts } from "./conflicts.ts";
-import { earlierRunError } from "../../model/earlier-runs.ts";
-import { earlierRunOf } from "./earlier-runs.ts";
-import type { Holder } from "./key-locks.ts";
-import type { MissedDeadlines } from "./missed-deadlines.ts";
 
 export interface Coordination extends Services {
   /** The attempts that may still commit, by id. */

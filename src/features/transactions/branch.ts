@@ -6,6 +6,7 @@ import { newestPositions, type SeenPosition } from "../../model/log-position.ts"
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { StateCommit } from "../../state/commit.ts";
+import { isBelowAny } from "./call-paths.ts";
 import { locksLost } from "./failures.ts";
 import type { Intents } from "./intents.ts";
 import { betweenTurns, confirmedStep, openLed, safeAcks } from "./led-keys.ts";
@@ -18,7 +19,6 @@ import {
   type Prepared,
   type Ticket,
 } from "./messages.ts";
-import { isBelowAny } from "./call-paths.ts";
 
 export interface BranchHost extends LockHost {
   readonly intents: Intents;

@@ -4,9 +4,9 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { Branch, type BranchHost } from "./branch.ts";
 import { locksLost } from "./failures.ts";
 import type { Intents } from "./intents.ts";
+import type { KeyLocks } from "./key-locks.ts";
 import { betweenTurns, isStillLed } from "./led-keys.ts";
 import type { Preparation, Prepared, Ticket } from "./messages.ts";
-import type { KeyLocks } from "./key-locks.ts";
 
 /** A branch asks its coordinator after this many sweeps, and again, whether it is still needed. */
 const sweepsPerPoll = 5;

@@ -1,14 +1,14 @@
 /** Transactions: a handler with all that it calls, `transaction(run)`, and `ctx.transact` within a tag. */
 import type { Feature } from "../../runtime/feature.ts";
 import { answering } from "../../runtime/operations.ts";
+import { hasIntent } from "../../state/envelope/ledger.ts";
 import { Coordinator } from "./coordinator.ts";
 import { keyOperation } from "./led-keys.ts";
-import { hasOutage } from "./outages.ts";
 import * as messages from "./messages.ts";
+import { hasOutage } from "./outages.ts";
 import { serveRemoteCalls } from "./remote-call.ts";
 import { Sweeper } from "./sweeper.ts";
 import { transactMember } from "./transact.ts";
-import { hasIntent } from "../../state/envelope/ledger.ts";
 
 export const transactionsFeature: Feature = (runtime) => {
   const sweeper = new Sweeper(runtime);

@@ -20,10 +20,10 @@ import {
   type Intent,
 } from "../../state/envelope/ledger.ts";
 import { commitsOfIntent } from "../../state/intent-commits.ts";
+import type { KeyLocks } from "./key-locks.ts";
 import { askKey, confirmedStep, isStillLed, safeAcks } from "./led-keys.ts";
 import { LockedKey } from "./locked-key.ts";
 import { outcomeOperation, type Ticket } from "./messages.ts";
-import type { KeyLocks } from "./key-locks.ts";
 
 /** How long a key waits to be told before it asks its root, and between two questions. */
 const askAfterMs = 500;

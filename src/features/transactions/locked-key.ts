@@ -8,8 +8,8 @@ import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-addre
 import type { LockMode } from "../../runtime/turns/transaction-part.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Entity } from "../../state/entity.ts";
-import { locksLost, tooManyWaiting } from "./failures.ts";
 import { isBelowAny, mayCross } from "./call-paths.ts";
+import { locksLost, tooManyWaiting } from "./failures.ts";
 import type { Holder, KeyLocks, WantedLock } from "./key-locks.ts";
 
 /** A call that needs the key. The calls of one attempt use it one at a time, but a query only until it begins. */

@@ -1,15 +1,21 @@
 /** One call within a transaction, on the node that runs it: it locks its key, and then takes a turn. */
+import { stricterAcks } from "../../model/acks.ts";
+import { noBytes, noop } from "../../model/empty.ts";
 import { isCutShort, LatticeError, refusalCodes } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { warnOnce } from "../../runtime/diagnostics/warn-once.ts";
+import { isFinal } from "../../runtime/outbox/redelivery.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import { isOfExpiry } from "../../runtime/turns/age.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Ask, TurnOutcome } from "../../runtime/turns/ports.ts";
 import type { CalledPart, LockMode } from "../../runtime/turns/transaction-part.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
-import { ownTurn } from "../../runtime/turns/turn-request.ts";
+import { ownTurn, type Prelude } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Branch } from "./branch.ts";
+import { mayCross } from "./call-paths.ts";
+import { errorOfEarlierRun } from "./earlier-runs.ts";
 import { excess, locksLost, usedBothWays } from "./failures.ts";
 import { betweenTurns, safeAcks } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
@@ -26,17 +32,10 @@ import {
   type PartRequest,
   type Ticket,
 } from "./messages.ts";
+import { runPrelude } from "./preludes.ts";
 import { addNew } from "./reach.ts";
 import type { Services } from "./services.ts";
 import { TurnCalls, type CallingPart } from "./turn-calls.ts";
-import { stricterAcks } from "../../model/acks.ts";
-import { noBytes, noop } from "../../model/empty.ts";
-import type { Prelude } from "../../runtime/turns/turn-request.ts";
-import { isFinal } from "../../runtime/outbox/redelivery.ts";
-import { isOfExpiry } from "../../runtime/turns/age.ts";
-import { mayCross } from "./call-paths.ts";
-import { errorOfEarlierRun } from "./earlier-runs.ts";
-import { runPrelude } from "./preludes.ts";
 
 const tellMs = 1_000;
 /** How often a call has the `onExpire` of its key run, before it fails because that is still due. */

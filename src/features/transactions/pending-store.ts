@@ -4,10 +4,10 @@ import { assert } from "../../model/assert.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Confirmation, Confirmed, Store } from "../../runtime/turns/ports.ts";
 import type { StateCommit } from "../../state/commit.ts";
+import { hasIntent } from "../../state/envelope/ledger.ts";
 import type { Branch } from "./branch.ts";
 import { openLed } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
-import { hasIntent } from "../../state/envelope/ledger.ts";
 
 /** Nothing waits for copies here, because the attempt confirms all its keys at its end. */
 const atOnce: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };

@@ -1,10 +1,10 @@
 /** Runs the `onExpire` that a call within a transaction has found due, as a transaction of its own. */
+import { majority } from "../../model/acks.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Prelude } from "../../runtime/turns/turn-request.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
-import { majority } from "../../model/acks.ts";
+import type { Prelude } from "../../runtime/turns/turn-request.ts";
 import { confirmedStep } from "./led-keys.ts";
 
 /** Resolves with the error for the call, or with `undefined` if that should look at the key again. */

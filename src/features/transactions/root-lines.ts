@@ -7,9 +7,9 @@
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RootLines } from "../../runtime/turns/transactor.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
 
 /**
  * How many rounds of promise jobs the root ahead gets. Each of its asynchronous handlers needs one.

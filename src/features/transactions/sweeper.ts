@@ -8,8 +8,8 @@ import { decisionsOf } from "../../state/envelope/ledger.ts";
 import { Branches } from "./branches.ts";
 import { Decisions } from "./decisions.ts";
 import { Intents } from "./intents.ts";
-import { betweenTurns, openLed } from "./led-keys.ts";
 import { KeyLocks } from "./key-locks.ts";
+import { betweenTurns, openLed } from "./led-keys.ts";
 
 const sweepEveryMs = 100;
 /** A key that has waited this long is reported to operators. */

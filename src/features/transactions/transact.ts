@@ -8,12 +8,12 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { routingKey } from "../../ring/partition.ts";
 import { checkEnd, reaching, writing } from "../../runtime/context/member-checks.ts";
+import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { eventsFeature } from "../events/feature.ts";
-import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { StandIns } from "./joined-keys.ts";
 
 export function transactMember(runtime: Runtime, standIns: StandIns): ContextMember {

@@ -4,8 +4,8 @@
  * the chain of entities locked so far. Aborting the handler ends the call.
  */
 import type { AskOptions } from "../../definition/calling/call-options.ts";
-import { noBytes } from "../../model/empty.ts";
 import { metadataOfAsk, type CallName } from "../../model/call-metadata.ts";
+import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";

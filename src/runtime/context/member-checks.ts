@@ -5,9 +5,9 @@
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
 import type { RefusalCode } from "../../definition/contexts.ts";
 import { LatticeError, refusalCodes } from "../../model/error.ts";
-import type { Turn } from "../turns/turn.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import type { Turn } from "../turns/turn.ts";
 
 /**
  * Returns the turn if it is still running.

@@ -2,10 +2,10 @@
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
 import { shown } from "../../model/shown.ts";
-import type { Turn } from "../turns/turn.ts";
-import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import type { Turn } from "../turns/turn.ts";
 import { openWorkOf } from "./open-work.ts";
+import { TurnPromise } from "./turn-promise.ts";
 
 /**
  * Resolves after `ms`, 0 … 300,000 milliseconds.

@@ -6,21 +6,27 @@
  */
 import { createAskHandle, type AskHandle } from "../../definition/calling/ask-handle.ts";
 import type { AskOptions } from "../../definition/calling/call-options.ts";
+import { createSender, type Sender } from "../../definition/calling/sender.ts";
 import type { Caller, Fail, HandlerContext, Log, Trace } from "../../definition/contexts.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import type { Live, Shape } from "../../definition/kinds.ts";
-import { createSender, type Sender } from "../../definition/calling/sender.ts";
+import { inTransaction } from "../../definition/transaction.ts";
 import { assert } from "../../model/assert.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
-import { ask, orDoom } from "./ask.ts";
+import { outboxRoom, relayRoom } from "../../state/envelope/outbox.ts";
+import { outboxSender } from "../outbox/outbox-caller.ts";
 import { entityOf } from "../turns/call-chain.ts";
+import { deliberate } from "../turns/deliberate-refusal.ts";
+import { turnLogger } from "../turns/turn-log.ts";
+import type { TurnServices } from "../turns/turn-services.ts";
+import type { Turn } from "../turns/turn.ts";
+import { ask, orDoom } from "./ask.ts";
 import { stableCallId } from "./call-id.ts";
 import { drawRandom, drawTime } from "./drawing.ts";
-import { outboxSender } from "../outbox/outbox-caller.ts";
 import {
   active,
   checkEnd,
@@ -30,15 +36,9 @@ import {
   withState,
   writing,
 } from "./member-checks.ts";
+import { openWorkOf } from "./open-work.ts";
 import { sendRequestOf } from "./send-request.ts";
 import { sleep } from "./sleep.ts";
-import { outboxRoom, relayRoom } from "../../state/envelope/outbox.ts";
-import type { Turn } from "../turns/turn.ts";
-import { deliberate } from "../turns/deliberate-refusal.ts";
-import { turnLogger } from "../turns/turn-log.ts";
-import type { TurnServices } from "../turns/turn-services.ts";
-import { inTransaction } from "../../definition/transaction.ts";
-import { openWorkOf } from "./open-work.ts";
 
 /** Returns the value of a `ctx` property when the given turn's handler reads it. */
 export type ContextMember = (turn: Turn) => unknown;

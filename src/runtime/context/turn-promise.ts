@@ -4,10 +4,10 @@
  * chance to await it, and it fails the handler (`open-work.ts`).
  */
 import type { LatticeError } from "../../model/error.ts";
-import type { Turn } from "../turns/turn.ts";
 import { logThrown } from "../turns/turn-failures.ts";
 import { turnLogger } from "../turns/turn-log.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import type { Turn } from "../turns/turn.ts";
 import { openWorkOf, type OpenWork, type Piece } from "./open-work.ts";
 
 interface Origin {

@@ -2,7 +2,7 @@
 import type { Value } from "../../model/value.ts";
 
 /** The years 2020 to 2099, in seconds since the epoch. */
-const seconds = { min: Date.UTC(2020, 0) / 1_000, max: Date.UTC(2100, 0) / 1_000 };
+const seconds = { min: 1_577_836_800, max: 4_102_444_800 };
 /** A date with a time in the form of ISO 8601, or a number that may be a time. */
 const timeInText = /\d{4}-\d\d-\d\dT\d\d:\d\d[\d:.]*|(?<!\d)\d{10}(?:\d{3})?(?!\d)/g;
 const mark = "(time)";

@@ -13,9 +13,9 @@
  */
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import { entityOf } from "./call-chain.ts";
 import { DueQueue, notQueued, type QueueItem } from "../scheduler/due-queue.ts";
 import { LinkedList, type Link } from "../scheduler/linked-list.ts";
+import { entityOf } from "./call-chain.ts";
 import type { EntityQueue } from "./entity-queue.ts";
 import { allowedMsOf, isAsHurried } from "./load-shedder.ts";
 import { isPartOfCall, isUnattended, isWatched } from "./turn-request.ts";

@@ -4,8 +4,8 @@
  * towards the chain's depth.
  */
 import type { CallMetadata } from "../../model/call-metadata.ts";
-import type { EntityName } from "../../model/ids.ts";
 import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 
 /**

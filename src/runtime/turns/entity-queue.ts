@@ -1,8 +1,8 @@
 /** The turns that wait for one entity in order of arrival, and the locks of transactions on it. */
 import type { EntityName } from "../../model/ids.ts";
-import type { Turn } from "./turn.ts";
-import type { Lock } from "./transaction-part.ts";
 import type { KeyLoadShedder } from "./key-load-shedder.ts";
+import type { Lock } from "./transaction-part.ts";
+import type { Turn } from "./turn.ts";
 
 export interface Locks<L extends Lock = Lock> {
   readonly held: L[];

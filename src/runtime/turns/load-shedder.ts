@@ -5,9 +5,9 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
+import { dedupeName, findRecord, recordedName } from "./call-records.ts";
 import type { Store } from "./ports.ts";
 import { isPartOfCall, isUnattended } from "./turn-request.ts";
-import { dedupeName, findRecord, recordedName } from "./call-records.ts";
 import type { Turn } from "./turn.ts";
 
 /** The bounds of the time that is kept for a call's answer or refusal to reach its caller. */

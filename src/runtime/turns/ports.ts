@@ -4,8 +4,8 @@
  */
 import type { Acks } from "../../model/acks.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
-import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeError } from "../../model/error.ts";
+import type { PartitionId } from "../../model/ids.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";

@@ -11,13 +11,13 @@ import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { sessionLimitWarning, warnOnce } from "../diagnostics/warn-once.ts";
 import type { HookLists } from "../hooks.ts";
-import type { Prelude } from "./turn-request.ts";
 import type { TurnMeter } from "../metering/turn-meter.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import type { Change } from "./transactor.ts";
 import * as failures from "./turn-failures.ts";
 import { failed } from "./turn-failures.ts";
 import { turnLogger } from "./turn-log.ts";
+import type { Prelude } from "./turn-request.ts";
 import type { TurnServices } from "./turn-services.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
 

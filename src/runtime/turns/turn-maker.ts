@@ -1,18 +1,18 @@
 /** Makes turns out of requests: chooses each turn's code, deadline and acknowledgments. */
 import type { Acks } from "../../model/acks.ts";
-import { noBytes } from "../../model/empty.ts";
 import { acksFor } from "../../model/call-metadata.ts";
+import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { HookLists } from "../hooks.ts";
-import type { EntityAddress } from "./entity-address.ts";
-import type { TurnOutcome } from "./ports.ts";
-import type { RegisteredOperation } from "../registry/registry.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
-import { Turn, type TurnWatcher } from "./turn.ts";
+import type { RegisteredOperation } from "../registry/registry.ts";
+import type { EntityAddress } from "./entity-address.ts";
+import type { TurnOutcome } from "./ports.ts";
 import { isUnattended, ownTurn, type TurnRequest } from "./turn-request.ts";
 import type { TurnServices } from "./turn-services.ts";
+import { Turn, type TurnWatcher } from "./turn.ts";
 
 export class TurnMaker {
   readonly #services: TurnServices;

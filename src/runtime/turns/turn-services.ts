@@ -4,8 +4,8 @@ import { hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import { upkeepDefault, type Upkeep } from "../../state/draft.ts";
-import type { Calls, Moves, Store } from "./ports.ts";
 import type { Registry } from "../registry/registry.ts";
+import type { Calls, Moves, Store } from "./ports.ts";
 
 export interface TurnServices {
   readonly registry: Registry;

@@ -8,25 +8,25 @@
  * or saw. An aborted turn settles at once, and its context is revoked: the handler cannot be
  * stopped, but can change nothing any more.
  */
+import type { Trace } from "../../definition/contexts.ts";
 import { stricterAcks, type Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
-import type { Trace } from "../../definition/contexts.ts";
-import { callId, type EntityName } from "../../model/ids.ts";
 import { LatticeError } from "../../model/error.ts";
+import { callId, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
+import type { RegisteredOperation } from "../registry/registry.ts";
 import type { Age } from "./age.ts";
 import { isHeld } from "./call-chain.ts";
+import { OpenCalls } from "./open-calls.ts";
 import type { Confirmed, CopyStanding, Confirmation } from "./ports.ts";
-import type { RegisteredOperation } from "../registry/registry.ts";
+import { SeenByCalls } from "./seen-by-calls.ts";
+import type { TransactionPart } from "./transaction-part.ts";
 import { isUnattended, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
-import type { TransactionPart } from "./transaction-part.ts";
-import { OpenCalls } from "./open-calls.ts";
-import { SeenByCalls } from "./seen-by-calls.ts";
 
 export type TurnPhase = "waiting" | "running" | "confirming" | "settled";
 

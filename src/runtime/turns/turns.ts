@@ -14,33 +14,36 @@
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
  * table.
  */
+import type { Trace } from "../../definition/contexts.ts";
 import { majority } from "../../model/acks.ts";
-import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { LatticeError, ofCall } from "../../model/error.ts";
+import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { memoryShares } from "../../model/memory-shares.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import type { Trace } from "../../definition/contexts.ts";
 import type { Draft } from "../../state/draft.ts";
-import { reentry, tooDeep } from "./call-chain.ts";
 import type { HookLists } from "../hooks.ts";
+import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
+import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
 import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
-import { EntityQueue } from "./entity-queue.ts";
+import { reentry, tooDeep } from "./call-chain.ts";
 import type { EntityAddress } from "./entity-address.ts";
+import { EntityQueue } from "./entity-queue.ts";
 import { FetchWaits } from "./fetch-waits.ts";
+import { isWaitingRoot, KeyLoadShedder } from "./key-load-shedder.ts";
+import { allowedMsOf, mayHaveRun, mayShed, LoadShedder } from "./load-shedder.ts";
 import { OpenTurns } from "./open-turns.ts";
 import { OutcomeCounts } from "./outcome-counts.ts";
 import type { Confirmation, Store, TurnOutcome } from "./ports.ts";
-import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
-import { allowedMsOf, mayHaveRun, mayShed, LoadShedder } from "./load-shedder.ts";
+import { endRun } from "./run-ending.ts";
 import { StatelessStore } from "./stateless-store.ts";
-import { Turn, type TurnWatcher } from "./turn.ts";
+import type { TransactionPart } from "./transaction-part.ts";
+import type { TurnEnds } from "./turn-answers.ts";
 import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
 import { runsReplacedCode, TurnMaker } from "./turn-maker.ts";
-import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
 import {
   isPartOfCall,
   isUnattended,
@@ -52,13 +55,10 @@ import {
   type SubmittedTurn,
   type TurnRequest,
 } from "./turn-request.ts";
-import { RecordedSpan, spanBelow } from "./turn-span.ts";
-import type { TurnEnds } from "./turn-answers.ts";
 import { TurnRunner } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
-import { isWaitingRoot, KeyLoadShedder } from "./key-load-shedder.ts";
-import type { TransactionPart } from "./transaction-part.ts";
-import { endRun } from "./run-ending.ts";
+import { RecordedSpan, spanBelow } from "./turn-span.ts";
+import { Turn, type TurnWatcher } from "./turn.ts";
 
 /** How long a node with a full backlog works without yielding before it refuses clients' calls. */
 const fullSliceMsMax = 250;

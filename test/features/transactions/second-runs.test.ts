@@ -39,7 +39,8 @@ test("handlers whose callees search and write learn to take the guard alone", as
     ctx.state.count.add(1);
   });
   const guest = script((ctx) => ((runCount += 1), ctx.get(box, ctx.key).wrapped(booking)));
-  const round = () => Promise.all(s.spreadOf("cart").map((key) => s.client.get("cart", key).run(guest)));
+  const round = () =>
+    Promise.all(s.spreadOf("cart").map((key) => s.client.get("cart", key).run(guest)));
   await round();
   runCount = 0;
   await round();

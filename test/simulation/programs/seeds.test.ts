@@ -22,3 +22,16 @@ test(`generated handlers have the effects that they report: seeds 1 to ${seedCou
   assert.deepEqual(failures, []);
   assert.equal(endedCount, seedCount);
 });
+
+test("a handler that gives way does not pass the sleeper that has wounded it, again and again", async () => {
+  for (const from of [243, 557]) {
+    const found: unknown[] = [];
+    await runPrograms({
+      from,
+      seedCount: 1,
+      workerCount: 1,
+      ended: (end) => found.push(end.violations),
+    });
+    assert.deepEqual(found, [[]]);
+  }
+});
