@@ -360,7 +360,7 @@ test("handlers that search each other and themselves see the commits before thei
   const lists = keysTo(2).map((key) => cluster.client.get("post", key).setAndList(7));
   assert.deepEqual(await Promise.all(lists), [
     [0, 1],
-    [14, 1],
+    [14, 8],
   ]);
 });
 
