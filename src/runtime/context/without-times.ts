@@ -1,10 +1,11 @@
 /** Takes the times out of a call's input before the call is named by it, because each run reads another time. */
 import type { Value } from "../../model/value.ts";
 
-/** The years 2020 to 2099, in seconds since the epoch. */
-const seconds = { min: 1_577_836_800, max: 4_102_444_800 };
-/** A date with a time in the form of ISO 8601, or a number that may be a time. */
-const timeInText = /\d{4}-\d\d-\d\dT\d\d:\d\d[\d:.]*|(?<!\d)\d{10}(?:\d{3})?(?!\d)/g;
+/** The times from 2017 to 2099, in seconds since the epoch. */
+const seconds = { min: 1_500_000_000, max: 4_100_000_000 };
+/** A date with a time in the form of ISO 8601, or such a number of seconds or of milliseconds. */
+const timeInText =
+  /\d{4}-\d\d-\d\dT\d\d:\d\d[\d:.]*|(?<!\d)(?:1[5-9]|[23]\d|40)\d{8}(?:\d{3})?(?!\d)/g;
 const mark = "(time)";
 
 function isTime(number: number): boolean {
@@ -15,8 +16,7 @@ function isTime(number: number): boolean {
 /** Returns the value with a mark for each time in it. A value without times is returned as it is. */
 export function withoutTimes(value: Value): Value {
   if (typeof value === "number") return isTime(value) ? mark : value;
-  if (typeof value === "string")
-    return value.replace(timeInText, (text) => (text.includes("T") || isTime(+text) ? mark : text));
+  if (typeof value === "string") return value.replace(timeInText, mark);
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
   const parts: readonly Value[] = Object.values(value);
   const timeless = parts.map(withoutTimes);
