@@ -565,7 +565,6 @@ export class NodeParts {
       registry: this.registry,
       store: new EntityStore({
         partitions,
-        peers: this.peers,
         clock: platform.clock,
         clusterClock,
         minCopies,

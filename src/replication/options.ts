@@ -12,6 +12,11 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly partition: PartitionId;
   /** The id of this process. */
   readonly self: ProcessId;
+  /**
+   * When this process started. An earlier process of its node may have granted leases until then.
+   * @default -Infinity
+   */
+  readonly startedAt?: number;
   readonly peers: Peers;
   readonly random: Random;
   readonly entities: EntityFactory<E>;

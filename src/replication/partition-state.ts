@@ -19,7 +19,7 @@ import { OwnDisk } from "./copy/journal.ts";
 import { disksDecide, everyOwner, mayAgree, voiceOf } from "./owner-sets.ts";
 import type { Leadership } from "./primary/leadership.ts";
 import type { AnyEntity, ReplicatedEntity } from "./replicated-entity.ts";
-import { limits, timing } from "./timing.ts";
+import { limits, pledgeMs, timing } from "./timing.ts";
 
 /** A comparison of copies that has not ended (`comparing.ts`). */
 export interface Comparison {
@@ -59,6 +59,8 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     readonly to: ProcessId;
     readonly message: PartitionMessage;
   }[] = [];
+  /** No election that counts on this process may end before this time (rule 37). */
+  pledgedUntil: number;
   /** The term and owner set that a removed owner remembers after dropping its copy (rule 14). */
   remembered: { readonly synced: Term; readonly owners: readonly ProcessId[] } | undefined;
   /**
@@ -155,6 +157,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     this.options = options;
     this.self = options.self;
     this.table = options.table;
+    this.pledgedUntil = (options.startedAt ?? -Infinity) + pledgeMs;
     this.disk = new OwnDisk(options.journal);
   }
 

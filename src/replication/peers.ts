@@ -2,8 +2,8 @@ import type { NodeId, ProcessId } from "../model/ids.ts";
 
 /**
  * This node's current view of other processes, based on links, membership and operator commands. It
- * may safely be wrong or stale, except that `provenDead` must never report a live process. The
- * driver calls `Replica.peersChanged` after any change.
+ * may safely be wrong or stale, except that `provenDead` and `hasEnded` must never report a live
+ * process. The driver calls `Replica.peersChanged` after any change.
  */
 export interface Peers {
   /** Whether the process is linked in both directions and not suspected. */
@@ -22,6 +22,11 @@ export interface Peers {
    * operator declared it gone. Suspicion is never proof (rule 8).
    */
   provenDead(process: ProcessId): boolean;
+  /**
+   * Whether the process has stopped serving: it is proven dead, has said goodbye, or no longer listens
+   * at its address. Only leases rely on this (rule 37).
+   */
+  hasEnded(process: ProcessId): boolean;
   /**
    * The process that now runs on the node, if it is reachable. For the local node, that is this
    * process.

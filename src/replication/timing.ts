@@ -1,3 +1,8 @@
+/** How long a lease lasts, from when the primary asked for it (rule 36). */
+export const leaseMs = 1_000;
+/** How long a pledge lasts (rule 37). It outlasts the lease, as clocks run at slightly different rates. */
+export const pledgeMs = 1_100;
+
 /** The timeouts and backoff factors of replication. No safety rule depends on any of them. */
 export const timing = {
   /**

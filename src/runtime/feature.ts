@@ -99,6 +99,7 @@ export interface Runtime extends TurnServices {
     | "look"
     | "partitionOf"
     | "confirmTerm"
+    | "leases"
     | "budget"
     | "retryBytes"
     | "stage"

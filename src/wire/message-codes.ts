@@ -36,4 +36,6 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   generation: 52,
   behind: 53,
   padding: 54,
+  "lease-request": 55,
+  lease: 56,
 };

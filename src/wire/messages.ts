@@ -31,6 +31,8 @@ export type Message =
   | MemoryMessage
   | BehindMessage
   | PaddingMessage
+  | LeaseRequestMessage
+  | LeaseMessage
   | WatchMessage
   | UnwatchMessage
   | SnapshotMessage
@@ -400,6 +402,21 @@ export interface MemoryMessage {
 interface BehindMessage {
   readonly type: "behind";
   readonly isBehind: boolean;
+}
+
+/** Asks for a lease on every partition in which the receiver follows the sender. */
+export interface LeaseRequestMessage {
+  readonly type: "lease-request";
+  /** The time on the sender's monotonic clock, in whole milliseconds. */
+  readonly askedAt: number;
+}
+
+/** Answers a `lease-request`, and repeats its time. */
+export interface LeaseMessage {
+  readonly type: "lease";
+  readonly askedAt: number;
+  /** The partitions on which a lease is granted, each with the number of its term. */
+  readonly grants: readonly { readonly partition: PartitionId; readonly term: number }[];
 }
 
 /** Bytes without meaning, which test whether large packets get through. The answer is an echo. */

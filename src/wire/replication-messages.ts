@@ -140,6 +140,8 @@ export type PartitionMessage =
       readonly position: number;
       readonly committed: number;
       readonly owners: Owners;
+      /** How long a lease that the sender has granted may still last. */
+      readonly pledgedMs: number;
     }
   | { readonly type: "refuse"; readonly term: Term; readonly standing: Standing }
   | { readonly type: "stale"; readonly standing: Standing }

@@ -2,6 +2,7 @@
 import { diskModel } from "./disks/model.ts";
 import { runCommand } from "./exploration/command.ts";
 import { laneModel } from "./lanes/model.ts";
+import { leaseModel } from "./leases/model.ts";
 import { replicationModel } from "./replication/model.ts";
 import { transactionModel } from "./transactions/model.ts";
 
@@ -9,6 +10,7 @@ const models = {
   replication: replicationModel,
   disks: diskModel,
   lanes: laneModel,
+  leases: leaseModel,
   transactions: transactionModel,
 };
 

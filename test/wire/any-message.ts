@@ -179,7 +179,14 @@ type Partitions = {
 
 const partitionMessages: Partitions = {
   prepare: plain({ term, handover: flag, leap: flag, genesis: text }),
-  promise: plain({ term, synced: maybe(term), position: count, committed: count, owners }),
+  promise: plain({
+    term,
+    synced: maybe(term),
+    position: count,
+    committed: count,
+    owners,
+    pledgedMs: count,
+  }),
   refuse: plain({ term, standing }),
   stale: plain({ standing }),
   fetch: plain({ term, have: maybe(streamPosition) }),
@@ -257,6 +264,8 @@ const fields: Fields = {
   disk: plain({ state: fc.constantFrom("none", "works", "fails"), lives: listOf(count) }),
   behind: plain({ isBehind: fc.boolean() }),
   padding: plain({ bytes: fc.uint8Array() }),
+  "lease-request": plain({ askedAt: count }),
+  lease: plain({ askedAt: count, grants: listOf(plain({ partition: count, term: count })) }),
   generation: plain({ genesis: name, restoredAt: count, heldAt: count }),
   hello: record<Omit<MessageOf<"hello">, "type">>(
     {

@@ -236,5 +236,7 @@ test("every message keeps its number", () => {
     generation: 52,
     behind: 53,
     padding: 54,
+    "lease-request": 55,
+    lease: 56,
   });
 });

@@ -14,6 +14,7 @@ import {
 } from "../transactions/open-changes.ts";
 import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { stepsOfWatches } from "../watch/tracking/steps.ts";
+import { doubtfulOf } from "./current.ts";
 import type { FunctionIndex, Reading } from "./function-index.ts";
 import type { Indexes } from "./indexes.ts";
 import type { KeyLists } from "./key-lists.ts";
@@ -22,7 +23,7 @@ import { answerTo, pageLimit } from "./query/answer.ts";
 import { heldType, type ValueType } from "./query/expected-types.ts";
 import { shareOf } from "./query/page.ts";
 import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
-import { confirmedOf, positionsOf } from "./sessions.ts";
+import { positionsOf } from "./sessions.ts";
 
 /** How long a search waits here for a build or a transaction, at most and as a share of its timeout. */
 const wait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
@@ -40,6 +41,13 @@ export interface Scanned extends Reading {
   readonly seen?: readonly SeenPosition[];
 }
 
+/** What a node must know of whoever makes a search. */
+export interface Searcher {
+  readonly readTag?: ReadTag;
+  /** Whether the search is made in a session. */
+  readonly inSession?: boolean;
+}
+
 export class Scanner {
   readonly #runtime: Runtime;
   readonly #indexes: Indexes;
@@ -55,28 +63,27 @@ export class Scanner {
     this.#open = new OpenMatches(runtime, indexes, this.#changes);
   }
 
-  /** Like `scan`, but reads only the partitions of which this node proves to be still the primary. */
-  async scanInSession(
-    request: NodeRequest,
-    query: Query,
-    partitions: readonly PartitionId[],
-    tag?: ReadTag,
-  ): Promise<Scanned> {
-    const confirmed = await confirmedOf(this.#runtime, partitions, request.timeoutMs / 2);
-    const unconfirmed = partitions.filter((one) => !confirmed.has(one));
-    const sure =
-      unconfirmed.length === 0 ? partitions : partitions.filter((one) => confirmed.has(one));
-    const scanned = await this.scan(request, query, sure, tag);
-    const left = new Set(scanned.left);
-    const read = sure.filter((one) => !left.has(one));
-    return { ...scanned, left: [...left, ...unconfirmed], seen: positionsOf(this.#runtime, read) };
-  }
-
+  /** Searches those of the partitions of which this node is still the primary, and leaves the others. */
   async scan(
     request: NodeRequest,
     query: Query,
     partitions: readonly PartitionId[],
-    tag: ReadTag = "",
+    { readTag = "", inSession = false }: Searcher,
+  ): Promise<Scanned> {
+    const doubtful = await doubtfulOf(this.#runtime, request, partitions, inSession);
+    if (doubtful.size === 0 && !inSession) return this.#scan(request, query, partitions, readTag);
+    const sure = doubtful.size === 0 ? partitions : partitions.filter((one) => !doubtful.has(one));
+    const scanned = await this.#scan(request, query, sure, readTag);
+    const left = new Set([...scanned.left, ...doubtful]);
+    const read = inSession ? sure.filter((one) => !left.has(one)) : undefined;
+    return { ...scanned, left: [...left], ...(read && { seen: positionsOf(this.#runtime, read) }) };
+  }
+
+  async #scan(
+    request: NodeRequest,
+    query: Query,
+    partitions: readonly PartitionId[],
+    tag: ReadTag,
   ): Promise<Scanned> {
     const { registry } = this.#runtime;
     const { functionName } = request;

@@ -10,7 +10,6 @@ import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
-import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { answerTo, TotalMerger, type Part } from "./query/answer.ts";
 import { typeMismatch } from "./query/expected-types.ts";
 import { addLeftOut } from "./query/left-out.ts";
@@ -21,7 +20,7 @@ import type { Subtotal } from "./query/sums.ts";
 import type { Indexes } from "./indexes.ts";
 import type { KeyLists } from "./key-lists.ts";
 import { queryOf } from "./query-of.ts";
-import { Scanner, type Scanned } from "./scan.ts";
+import { Scanner, type Scanned, type Searcher } from "./scan.ts";
 import { searchedPositionsMax } from "./sessions.ts";
 import { hasTag, Shares, type Share } from "./shares.ts";
 
@@ -43,13 +42,10 @@ const retryAfterMs = 500;
 const partitionsNamedMax = 8;
 const finalCodes = ["too_large", "failed_precondition"];
 
-interface Scan {
+interface Scan extends Searcher {
   readonly search: unknown;
   /** The partitions to search, or their digest (see `Share`). */
   readonly partitions: readonly PartitionId[] | string;
-  readonly readTag?: ReadTag;
-  /** Whether the search is made in a session. */
-  readonly inSession?: boolean;
 }
 
 interface Gathering {
@@ -94,7 +90,7 @@ export class Searches {
         ? this.#shares.all.find(({ digest }) => digest === asked)?.partitions
         : asked;
     if (partitions === undefined) return null;
-    const scanned = await this.#scanHere(request, query, partitions, request.input);
+    const scanned = await this.#scanner.scan(request, query, partitions, request.input);
     // Merging cuts the page to a size that can be sent.
     return query.type === "find" ? { ...scanned, part: merged(query, [scanned]) } : scanned;
   }
@@ -218,7 +214,7 @@ export class Searches {
     if (node === "") return partitions;
     try {
       const scanned = await (node === this.#runtime.self
-        ? this.#scanHere(request, query, partitions)
+        ? this.#scanner.scan(request, query, partitions, request.requester ?? {})
         : this.#send(request, share, timeoutMs));
       return take(gathering, share, scanned);
     } catch (error) {
@@ -228,17 +224,6 @@ export class Searches {
       gathering.problem = error.message;
       return partitions;
     }
-  }
-
-  #scanHere(
-    request: NodeRequest,
-    query: Query,
-    partitions: readonly PartitionId[],
-    { readTag, inSession }: Pick<Scan, "readTag" | "inSession"> = request.requester ?? {},
-  ): Promise<Scanned> {
-    return inSession === true
-      ? this.#scanner.scanInSession(request, query, partitions, readTag)
-      : this.#scanner.scan(request, query, partitions, readTag);
   }
 
   async #send(

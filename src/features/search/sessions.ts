@@ -1,36 +1,12 @@
-/**
- * Makes searches honour sessions. A search does not know what its session has seen, so a majority
- * confirms each primary before it is read. What the search has shown is then added to the session.
- */
+/** Adds what a search has shown to its session. */
 import type { PartitionId } from "../../model/ids.ts";
 import { labelFor, type SeenPosition } from "../../model/log-position.ts";
 import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { confirmPrimary } from "../watch/confirm-primary.ts";
 
 /** Searches fill at most half of a reply's positions, which leaves room for what its call has changed. */
 export const searchedPositionsMax = limits.seenPositionsMax / 2;
-
-/** Resolves with the partitions of which a majority confirms, in time, that this node is their primary. */
-export async function confirmedOf(
-  runtime: Runtime,
-  partitions: readonly PartitionId[],
-  maxMs: number,
-): Promise<ReadonlySet<PartitionId>> {
-  const confirmed = new Set<PartitionId>();
-  const confirm = async (partition: PartitionId): Promise<void> => {
-    if (await confirmPrimary(runtime, partition)) confirmed.add(partition);
-  };
-  await new Promise<void>((resolve) => {
-    const timer = runtime.scheduler.after(maxMs, resolve);
-    void Promise.all(partitions.map(confirm)).then(() => {
-      timer.cancel();
-      resolve();
-    });
-  });
-  return new Set(confirmed);
-}
 
 /** The positions up to which this node shows these partitions. */
 export function positionsOf(runtime: Runtime, partitions: readonly PartitionId[]): SeenPosition[] {

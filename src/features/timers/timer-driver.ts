@@ -33,12 +33,6 @@ import { expiryTimerId } from "../../state/envelope/expiry.ts";
  * because the timer may have been set by newer code, during a deploy or before a rollback.
  */
 const missingHandlerMs = 24 * 3_600_000;
-/**
- * A timer fires without asking a majority if one has confirmed this primary, and has been heard, within
- * these times. Owners that are heard take over only after a second of silence, and no takeover is as
- * quick as the shorter time. So the timers of a busy node cost no extra message.
- */
-const latelyMs = { confirmed: 500, heard: 100 };
 
 /** A rule by which a feature changes which timers an entity runs. */
 export interface TimerRule {
@@ -206,19 +200,17 @@ export class TimerDriver {
   }
 
   /**
-   * Fires once a majority has confirmed that this node still leads the key. A primary that has been
-   * replaced may hold timers that were cancelled since. All that wait share one round trip.
+   * Fires once a lease or a majority confirms that this node still leads the key. A primary that has
+   * been replaced may hold timers that were cancelled since. All that wait share one round trip.
    */
   #inConfirmedTerm(
     address: EntityAddress,
     fail: (error: LatticeError) => void,
     fire: () => void,
   ): void {
-    const { partitions, store, platform, settings, defects } = this.#runtime;
-    const replica = partitions.replica(address.partition);
-    if (replica === undefined) return fire();
-    const isRecent = replica.confirmedAt >= platform.clock.now() - latelyMs.confirmed;
-    if (isRecent && store.leadsSurely!(address, replica.leadership!, latelyMs.heard)) return fire();
+    const { partitions, platform, settings, defects } = this.#runtime;
+    if (partitions.replica(address.partition) === undefined) return fire();
+    if (partitions.leases.covers(address.partition, platform.clock.now())) return fire();
     partitions.confirmTerm(address.partition, majority(settings.replicas), {
       confirmed: ({ type }) => {
         if (type !== "ok" || !defects.run(fire))

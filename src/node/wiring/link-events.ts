@@ -56,9 +56,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
     },
     message: (peer, message) => {
       if (parts.isStopped) return;
-      const now = parts.foundation.platform.clock.now();
-      parts.cluster.heardFrom(peer.id, now);
-      parts.peers.heard(peer.id, now);
+      parts.cluster.heardFrom(peer.id, parts.foundation.platform.clock.now());
       try {
         receive(parts, peer, message);
       } catch (error) {

@@ -50,6 +50,12 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
     case "behind":
       parts.partitions.backpressure.heard(peer.id, message.isBehind);
       return;
+    case "lease-request":
+      parts.partitions.leases.grant(processId(peer.id, peer.boot), message);
+      return;
+    case "lease":
+      parts.partitions.leases.take(processId(peer.id, peer.boot), message);
+      return;
     case "credentials":
       parts.foundation.access.trust(peer.id, message.token);
       return;

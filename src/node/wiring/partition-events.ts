@@ -53,6 +53,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
     roomFor: (to) => parts.links.roomFor(nodeOf(to)),
     send: (to, message) =>
       parts.links.send(nodeOf(to), "data", { type: "replication", from: parts.self, to, message }),
+    sendAboutLeases: (to, message) => void parts.links.send(nodeOf(to), "control", message),
   };
 }
 

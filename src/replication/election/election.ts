@@ -49,6 +49,10 @@ export class Election {
    * candidate's copy.
    */
   needsAll = false;
+  /** When the last pledge ends that a promise has reported (rule 37). */
+  pledgedUntil = -Infinity;
+  /** When the candidate will lead, if it waits for nothing but pledges; otherwise `Infinity`. */
+  leadsAt = Infinity;
   /** The process from which the candidate is fetching the best copy. */
   fetching: ProcessId | undefined;
   readonly #promises = new Map<ProcessId, PromiseMessage>();
@@ -79,8 +83,9 @@ export class Election {
     return true;
   }
 
-  promised(from: ProcessId, message: PromiseMessage): void {
+  promised(from: ProcessId, message: PromiseMessage, now: number): void {
     this.#promises.set(from, message);
+    this.pledgedUntil = Math.max(this.pledgedUntil, now + message.pledgedMs);
   }
 
   /** Records that the process has no copy, and has made no promise that blocks this election. */

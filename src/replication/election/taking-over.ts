@@ -18,6 +18,7 @@ import {
   moveOwners,
   waitForPrimary,
 } from "../primary/leading.ts";
+import { leasesEndAt } from "../leases.ts";
 import { stepDown, learnOwners, learnPrimary, sameGenesis } from "./meeting.ts";
 import { presentProcesses } from "../primary/owner-changes.ts";
 import { diskFails, everyOwner, hasDisks, leadsFromMemory, voiceOf } from "../owner-sets.ts";
@@ -75,8 +76,9 @@ function promise(
   s.promise(term);
   s.primary = "";
   waitForPrimary(s, now, leap ? patienceWith(s, term) : 1);
+  const pledgedMs = Math.max(0, Math.ceil(s.pledgedUntil - now));
   const { synced, position, committed, owners } = s.copy ?? nothing;
-  const told = { type: "promise", term, synced, position, committed, owners } as const;
+  const told = { type: "promise", term, synced, position, committed, owners, pledgedMs } as const;
   const mark = leap ? writePromise(s, term) : undefined;
   if (mark === undefined) s.effects.send(from, told);
   else s.unsaid.push({ mark, to: from, message: told });
@@ -139,7 +141,7 @@ export function onPromise(
   now: number,
 ): void {
   if (s.election === undefined || !sameTerm(s.election.term, message.term)) return;
-  s.election.promised(from, message);
+  s.election.promised(from, message, now);
   countPromises(s, now);
 }
 
@@ -236,7 +238,7 @@ export function onCopy(
     sameTerm(best.synced, image.synced) &&
     best.position === image.position;
   if (!canInstall(copy, image)) election.needsAll = true;
-  else if (isWanted && mayLead(s, election, best)) {
+  else if (isWanted && mayLead(s, election, best, now)) {
     const touched: string[] = [];
     if (copy.install(image, touched, s.promised)) s.effects.emit({ type: "replaced" });
     else if (touched.length > 0) s.effects.emit({ type: "committed", entities: touched });
@@ -355,7 +357,8 @@ function waitForTurn(s: PartitionState, now: number): void {
  */
 export function watchAt(s: PartitionState): number {
   const { election } = s;
-  return election === undefined ? s.attemptAt : Math.min(election.endsAt, degradedAt(s, election));
+  if (election === undefined) return s.attemptAt;
+  return Math.min(election.endsAt, election.leadsAt, degradedAt(s, election));
 }
 
 /** When this candidate begins degraded service, unless something changes (rule 15). */
@@ -367,7 +370,7 @@ function degradedAt(s: PartitionState, election: Election): number {
 
 /**
  * Recounts the promises of a running election, as an owner may have been proven dead since they
- * came.
+ * came, or their pledges may have ended.
  */
 export function reconsider(s: PartitionState, now: number): void {
   if (s.election !== undefined) countPromises(s, now);
@@ -444,6 +447,7 @@ function startElection(s: PartitionState, handover: boolean, now: number): void 
 function countPromises(s: PartitionState, now: number): void {
   const { election, copy } = s;
   if (election === undefined || copy === undefined) return;
+  election.leadsAt = Infinity;
   const best = election.best(ownOffer(s, copy));
   const { leap } = election;
   askOwners(s, election, [best.owners, copy.owners]);
@@ -461,7 +465,7 @@ function countPromises(s: PartitionState, now: number): void {
     s.attemptAt = now;
     return;
   }
-  if (!mayLead(s, election, best)) return;
+  if (!mayLead(s, election, best, now)) return;
   if (best.process === s.self) {
     takeOver(s, copy, election, now);
   } else if (election.fetching !== best.process) {
@@ -481,13 +485,19 @@ function askOwners(s: PartitionState, election: Election, sets: readonly Owners[
   }
 }
 
-function mayLead(s: PartitionState, election: Election, best: Offer): boolean {
+function mayLead(s: PartitionState, election: Election, best: Offer, now: number): boolean {
   const { term, leap, ownMark } = election;
   const hasPromised = ownMark !== undefined;
   if (compareTerms(term, s.promised) <= 0 && !hasPromised) return false;
   if (!election.isComplete(best.owners, undefined)) {
     if (!election.isComplete(best.owners, s.options.peers)) return false;
     if (!askWitnesses(s, election, best.owners)) return false;
+  }
+  const leadsAt = leasesEndAt(s, election, best);
+  if (now < leadsAt) {
+    election.leadsAt = leadsAt;
+    election.endsAt = Math.max(election.endsAt, leadsAt + timing.attemptMs);
+    return false;
   }
   if (!leap || s.options.journal === undefined) return true;
   if (leadsFromMemory(best.owners, s.self, s.options.peers)) return true;

@@ -24,6 +24,8 @@ export class FollowerLink {
    * never decreases.
    */
   synced = -1;
+  /** When the lease ends that the follower has granted for this term (rule 36). */
+  grantedUntil = -Infinity;
   /**
    * The highest position sent to the follower in this term, or −1. The next delta must be for `sent
    * + 1`.

@@ -142,14 +142,6 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** When the committed position last advanced. */
   committedAt = -Infinity;
   durableAt = -Infinity;
-  /**
-   * A time after which a majority has shown that no higher term exists. It is when a position that is
-   * committed now was appended: an acknowledgment may be read long after it was given.
-   */
-  #confirmedAt = -Infinity;
-  /** The position whose commit will advance `#confirmedAt`, or −1, and when it was appended. */
-  #sampled = -1;
-  #sampledAt = -Infinity;
   /** When to next send the commit position to followers that cannot infer it. */
   tellAt = Infinity;
   #told = 0;
@@ -223,11 +215,6 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   get isAlone(): boolean {
     const { processes, previous } = this.#copy.owners;
     return this.#links.length === 0 && processes.length === 1 && previous.length === 0;
-  }
-  /** The last time at which this process is known to have led. A sole owner cannot be replaced. */
-  get confirmedAt(): number {
-    const { processes, previous } = this.#copy.owners;
-    return processes.length === 1 && previous.length === 0 ? Infinity : this.#confirmedAt;
   }
   /** Whether the partition has several owners and no change of the owner set is pending. */
   get isShared(): boolean {
@@ -568,7 +555,6 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     if (count > before) {
       assert(count <= this.#copy.position + 1, "rule 4: the primary holds what it commits");
       this.committedAt = now;
-      this.#noteConfirmed(count);
       const touched: EntityName[] = [];
       const owners = this.#copy.owners;
       const told = this.#followersKnow;
@@ -582,12 +568,6 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     if (this.waiters.size > 0) this.waiters.confirm(this, this.#effects);
     this.#takeBarrier(now);
     return count > before;
-  }
-
-  #noteConfirmed(count: number): void {
-    if (this.#sampled < 0 || this.#sampled >= count) return;
-    this.#confirmedAt = this.#sampledAt;
-    this.#sampled = -1;
   }
 
   /**
@@ -704,10 +684,6 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       if (!link.takes(position)) continue;
       this.#effects.send(link.process, message satisfies PartitionMessage);
       link.sentDelta(position, bytes, windowBytes, now);
-    }
-    if (this.#sampled < 0) {
-      this.#sampled = position;
-      this.#sampledAt = now;
     }
     this.#told = committed;
     this.tellAt = Infinity;

@@ -23,7 +23,6 @@ import { deltaBytesOf, transactionOf, withDelta } from "../../wire/transaction.t
 import type { MinCopies } from "../cluster/min-copies.ts";
 import { wakeCost } from "./memory-backpressure.ts";
 import type { Partitions } from "./partitions.ts";
-import type { PeerStatusTable } from "./peer-status-table.ts";
 
 /** Placeholders for the fields that only writes need, used when an entity is opened for reading. */
 const readOnly = Object.freeze({
@@ -38,7 +37,6 @@ const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: fa
 
 export interface EntityStoreOptions {
   readonly partitions: Partitions;
-  readonly peers: Pick<PeerStatusTable, "isBackedBy">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly minCopies: Pick<MinCopies, "holds">;
@@ -47,15 +45,13 @@ export interface EntityStoreOptions {
 
 export class EntityStore implements Store {
   readonly #partitions: Partitions;
-  readonly #peers: EntityStoreOptions["peers"];
   readonly #clock: Clock;
   readonly #clusterClock: ClusterClock;
   readonly #minCopies: EntityStoreOptions["minCopies"];
   readonly #hasDisk: boolean;
 
-  constructor({ partitions, peers, clock, clusterClock, minCopies, hasDisk }: EntityStoreOptions) {
+  constructor({ partitions, clock, clusterClock, minCopies, hasDisk }: EntityStoreOptions) {
     this.#partitions = partitions;
-    this.#peers = peers;
     this.#clock = clock;
     this.#clusterClock = clusterClock;
     this.#minCopies = minCopies;
@@ -164,10 +160,8 @@ export class EntityStore implements Store {
     this.#partitions.confirmTerm(partition, acks, turn);
   }
 
-  leadsSurely({ partition }: EntityAddress, leadership: object, heardMs?: number): boolean {
-    const replica = this.#partitions.replica(partition);
-    if (replica?.leadership !== leadership) return false;
-    return this.#peers.isBackedBy(replica.owners!.processes, replica.confirmedAt, heardMs);
+  isLeased({ partition }: EntityAddress, at: number): boolean {
+    return this.#partitions.leases.covers(partition, at);
   }
 
   get remembersMore(): boolean {

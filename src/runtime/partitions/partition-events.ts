@@ -5,6 +5,7 @@ import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { ForkNews, RoleChange } from "../../replication/effect.ts";
 import type { Entity } from "../../state/entity.ts";
+import type { LeaseMessage, LeaseRequestMessage } from "../../wire/messages.ts";
 import type { ReplicationMessage } from "../../wire/replication-messages.ts";
 import type { LinkRoom } from "./replication-sender.ts";
 
@@ -49,4 +50,6 @@ export interface PartitionEvents {
   roomFor(to: ProcessId): LinkRoom;
   /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
+  /** Sends a message that must not wait behind data. */
+  sendAboutLeases(to: ProcessId, message: LeaseRequestMessage | LeaseMessage): void;
 }

@@ -3,9 +3,9 @@
  * be dead, and which are proven dead. All partitions share this record: links and membership write
  * it, and replicas read it.
  *
- * Two rules of `replication/README.md` are implemented here, because they concern links rather than
- * one partition: when a primary counts as lost (rule 6), and when a process is proven dead (rule
- * 8).
+ * Three rules of `replication/README.md` are implemented here, because they concern links rather than
+ * one partition: when a primary counts as lost (rule 6), when a process is proven dead (rule 8), and
+ * when it has ended (rule 37).
  */
 import type { LinkEvidence } from "../../membership/detection/hard-evidence.ts";
 import { bootOf, nodeOf, type BootId, type NodeId, type ProcessId } from "../../model/ids.ts";
@@ -20,12 +20,6 @@ export const unansweredRedialMs = 250;
  * for this long, despite echo requests.
  */
 export const silentSuspectMs = 2_000;
-
-/**
- * A peer is in touch if it was heard within this time. That is a little more than the interval of probes,
- * and about the least time after which silence makes an owner take over.
- */
-const inTouchMs = 1_100;
 
 /**
  * A peer's disk state is remembered for this many of its most recent runs. Each restart begins a
@@ -63,8 +57,8 @@ interface PeerRecord {
    * a refused dial.
    */
   evidence: LinkEvidence | undefined;
-  /** When the last message of the peer was read, on any channel. */
-  heardAt: number;
+  /** The boot id of the process that the evidence is about. */
+  evidenceBoot: BootId;
   status: MemberStatus;
   leaving: boolean;
   /**
@@ -88,13 +82,6 @@ export class PeerStatusTable implements Peers {
   readonly #splits = new Map<ProcessId, SplitProcess>();
   readonly #now: () => number;
   readonly #dataHeardAt: (node: NodeId) => number | undefined;
-  /** When the last message of any peer was read. */
-  #heardAt = -Infinity;
-  /**
-   * When this process was last out of touch, or saw a link or a member fail or return. Another may have
-   * taken its place until then, without the news having arrived.
-   */
-  #troubledAt = -Infinity;
   /** Whether this process itself is leaving. */
   selfLeaving = false;
   /** The message that describes this process's disk to its peers. */
@@ -119,7 +106,6 @@ export class PeerStatusTable implements Peers {
     record.process = process;
     record.newestBoot = Math.max(record.newestBoot, bootOf(process));
     record.evidence = undefined;
-    this.#troubledAt = this.#now();
     return isNew;
   }
 
@@ -127,30 +113,7 @@ export class PeerStatusTable implements Peers {
     const record = this.#record(nodeOf(process));
     if (record.process !== process) return;
     record.process = undefined;
-    record.unlinkedAt = this.#troubledAt = this.#now();
-  }
-
-  heard(node: NodeId, now: number): void {
-    if (now - this.#heardAt > inTouchMs) this.#troubledAt = now;
-    this.#record(node).heardAt = this.#heardAt = now;
-  }
-
-  /**
-   * Whether a majority of the owners is in touch, and nothing has troubled that since they confirmed
-   * this process as their primary. It is only a hint, because it rests on timing.
-   * @param heardMs how lately they must have been heard
-   */
-  isBackedBy(owners: readonly ProcessId[], confirmedAt: number, heardMs = inTouchMs): boolean {
-    const lately = this.#now() - heardMs;
-    if (confirmedAt < this.#troubledAt) return false;
-    if (confirmedAt >= lately) return true;
-    let count = 0;
-    for (const owner of owners) {
-      const record = this.#records.get(this.#split(owner).node);
-      if (owner === this.#self || (record?.process === owner && record.heardAt >= lately))
-        count += 1;
-    }
-    return 2 * count > owners.length;
+    record.unlinkedAt = this.#now();
   }
 
   /**
@@ -160,6 +123,7 @@ export class PeerStatusTable implements Peers {
   note(node: NodeId, boot: BootId, evidence: LinkEvidence): boolean {
     const record = this.#record(node);
     if (record.process !== undefined || boot < record.newestBoot) return false;
+    record.evidenceBoot = boot;
     if (record.evidence === evidence) return false;
     record.evidence = evidence;
     return true;
@@ -168,7 +132,6 @@ export class PeerStatusTable implements Peers {
   memberChanged({ id, boot, status, leaving }: MemberNews): void {
     if (id === this.#selfNode) return;
     const record = this.#record(id);
-    if (record.status !== status) this.#troubledAt = this.#now();
     record.status = status;
     record.leaving = leaving;
     if (status === "gone") record.goneBoot = Math.max(record.goneBoot, boot);
@@ -205,7 +168,7 @@ export class PeerStatusTable implements Peers {
     const record = this.#record(node);
     // A leaving process is not lost while it is reachable: it hands over what it leads, and until
     // then would refuse every candidate.
-    if (hasEnded(record.status)) return true;
+    if (isOver(record.status)) return true;
     if (record.process === process) return this.#hasFallenSilent(node, record);
     const hasLaterLife = record.process !== undefined || boot < record.newestBoot;
     return hasLaterLife || this.#isGone(record);
@@ -236,6 +199,17 @@ export class PeerStatusTable implements Peers {
     // A new boot proves nothing until it has reported whose disk it has.
     if (present === undefined || record.lives === undefined) return false;
     return present !== process && this.#split(present).boot > boot;
+  }
+
+  hasEnded(process: ProcessId): boolean {
+    if (this.provenDead(process)) return true;
+    const { node, boot } = this.#split(process);
+    const {
+      evidence = "unreachable",
+      evidenceBoot = 0,
+      newestBoot = 0,
+    } = this.#records.get(node) ?? {};
+    return boot < newestBoot || (evidence !== "unreachable" && boot <= evidenceBoot);
   }
 
   presentOf(node: NodeId): ProcessId | undefined {
@@ -291,7 +265,7 @@ export class PeerStatusTable implements Peers {
 
   holdsDead(node: NodeId): boolean {
     const status = this.#records.get(node)?.status;
-    return status !== undefined && hasEnded(status);
+    return status !== undefined && isOver(status);
   }
 
   isLeaving(node: NodeId): boolean {
@@ -322,7 +296,7 @@ export class PeerStatusTable implements Peers {
         newestBoot: 0,
         unlinkedAt: this.#now(),
         evidence: undefined,
-        heardAt: -Infinity,
+        evidenceBoot: 0,
         status: "alive",
         leaving: false,
         lives: undefined,
@@ -335,7 +309,7 @@ export class PeerStatusTable implements Peers {
   }
 }
 
-function hasEnded(status: MemberStatus): boolean {
+function isOver(status: MemberStatus): boolean {
   return status === "dead" || status === "left" || status === "gone";
 }
 

@@ -65,11 +65,10 @@ export interface Store {
    */
   confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
   /**
-   * Whether the term `leadership` lasts, and a majority has been in touch with this node without a
-   * break since it last confirmed that. Otherwise another node may have taken over. Absent if none can.
-   * @param heardMs how lately the majority must have been heard; about a second by default
+   * Whether a lease proves that no other node had taken over the entity by the time `at`, on the
+   * monotonic clock. Absent if the store's answers need no such proof.
    */
-  leadsSurely?(address: EntityAddress, leadership: object, heardMs?: number): boolean;
+  isLeased?(address: EntityAddress, at: number): boolean;
   /** Whether there is enough memory to record another call for deduplication. */
   readonly remembersMore: boolean;
   /** The share of that memory that is in use. */

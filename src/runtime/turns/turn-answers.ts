@@ -4,6 +4,7 @@
  */
 import { majority, type Acks } from "../../model/acks.ts";
 import { isThenable } from "../../model/any-realm.ts";
+import { whenSplitFor } from "../../model/call-metadata.ts";
 import { noBytes } from "../../model/empty.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { labelFor, withSearched, type SeenPosition } from "../../model/log-position.ts";
@@ -56,7 +57,8 @@ export class TurnAnswers {
     const { address, batch } = turn.request;
     const { opened } = address;
     const isServed = opened !== undefined && opened.leadership === turn.leadership;
-    if (!isServed || batch !== undefined || mustBeFresh(turn) || this.#ends.isStopped) return false;
+    if (!isServed || batch !== undefined || this.#ends.isStopped) return false;
+    if (mustConfirmTerm(turn, this.#services)) return false;
     const copies = opened.copiesForRead(turn.acks === 1 ? this.#confirmAcks(turn) : turn.acks);
     if (copies === 0) return false;
     this.#hooks.of(turn.operation.function).afterTurn(turn);
@@ -141,7 +143,7 @@ export class TurnAnswers {
       turn.answer!.isDurable = true;
       acks = majority(settings.replicas);
     }
-    if (mustBeFresh(turn)) store.confirmTerm(address, acks, turn);
+    if (mustConfirmTerm(turn, this.#services)) store.confirmTerm(address, acks, turn);
     else store.confirm(address, acks, turn);
   }
 
@@ -245,15 +247,18 @@ export function isInPhase(turn: Turn, phase: TurnPhase): boolean {
 const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
 
 /**
- * Whether a turn that commits nothing must prove, before answering, that this node was still the
- * primary when the call arrived. Linearizable calls and transactions must. So must nested calls in a
- * session: they do not know what the session has seen, and could otherwise return older state.
+ * Whether a turn that commits nothing must ask a majority if this node was still the primary when the
+ * call arrived. Linearizable calls and transactions always ask. So do nested calls in a session, which
+ * do not know what the session has seen. Others ask if there is no lease, unless they may be stale.
  */
-function mustBeFresh(turn: Turn): boolean {
-  const { readFrom, inSession, chain } = turn.request.metadata;
-  if (readFrom === "linearizable") return true;
-  if (!turn.operation.isQuery && turn.part !== undefined) return true;
-  return inSession && chain.length > 0;
+function mustConfirmTerm({ request, operation, part }: Turn, { store }: TurnServices): boolean {
+  const { metadata, address, arrivedAt } = request;
+  const { readFrom, inSession, chain } = metadata;
+  if (readFrom === "linearizable" || (inSession && chain.length > 0)) return true;
+  if (!operation.isQuery && part !== undefined) return true;
+  if (operation.isQuery && (readFrom === "any" || readFrom === 1)) return false;
+  if (whenSplitFor(metadata, operation.function.settings.whenSplit) === "serve") return false;
+  return store.isLeased?.(address, arrivedAt) === false;
 }
 
 /**

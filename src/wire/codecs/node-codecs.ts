@@ -36,6 +36,11 @@ export const nodeCodecs = tableOf({
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },
   padding: { bytes: view },
+  "lease-request": { askedAt: varint },
+  lease: {
+    askedAt: varint,
+    grants: list(struct({ partition: varint, term: varint }), partitionsMax),
+  },
   replication: { write: writeReplication, read: readReplication },
   functions: functionsFields,
   primaries: { entries: list(struct(leadFields), partitionsMax) },

@@ -238,7 +238,14 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   prepare: { code: 1, fields: { term, handover: bool, leap: bool, genesis } },
   promise: {
     code: 2,
-    fields: { term, synced: optional(term), position: varint, committed: varint, owners },
+    fields: {
+      term,
+      synced: optional(term),
+      position: varint,
+      committed: varint,
+      owners,
+      pledgedMs: varint,
+    },
   },
   refuse: { code: 3, fields: { term, standing } },
   stale: { code: 4, fields: { standing } },

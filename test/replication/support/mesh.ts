@@ -49,6 +49,7 @@ export class Mesh {
       peers: {
         reachable,
         lost: (process: ProcessId) => !reachable(process),
+        hasEnded: (process: ProcessId) => !this.replicas.has(process),
         provenDead: (process: ProcessId) => {
           const present = this.presentOf(nodeOf(process));
           const newer = present !== undefined && present !== process && reachable(present);

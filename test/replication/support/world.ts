@@ -188,6 +188,7 @@ export class World {
     return {
       reachable,
       lost: (process) => !reachable(process),
+      hasEnded: () => false,
       provenDead: (process) => {
         const j = this.indexOf(process);
         const there = this.processes[j];

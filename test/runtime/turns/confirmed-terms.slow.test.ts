@@ -59,24 +59,14 @@ test("timers that are due together share their confirmation, and none runs witho
   assert.equal(firedCount, 50);
 });
 
-test("a recent commit confirms the term for a timer, but only while the other owners are heard", async (t) => {
-  const { client, time, done, leaderOf, confirmations } = await open(t);
-  const { peers, cluster, foundation } = leaderOf("counter/x").parts;
-  const confirmationsFor = async (inMs: number, isHeard: boolean): Promise<number> => {
-    const [before, firedBefore] = [confirmations.callCount(), firedCount];
-    await done(client.get("counter", "x").remind(time.wallNow + inMs));
-    for (let leftMs = inMs + 100; leftMs > 0; leftMs -= 50) {
-      // This stands for the traffic of other partitions.
-      for (const id of isHeard ? cluster.members.keys() : [])
-        peers.heard(id, foundation.platform.clock.now());
-      await time.sleep(50);
-    }
-    assert.equal(firedCount, firedBefore + 1);
-    return confirmations.callCount() - before;
-  };
-  assert.deepEqual([await confirmationsFor(300, true), await confirmationsFor(700, true)], [0, 1]);
-  t.mock.method(peers, "heard", () => undefined);
-  assert.equal(await confirmationsFor(300, false), 1);
+test("timers need no confirmation of their own while the primary has a lease", async (t) => {
+  const { client, time, done, confirmations } = await open(t);
+  const firedBefore = firedCount;
+  for (let n = 1; n <= 30; n++)
+    await done(client.get("counter", `${n}`).remind(time.wallNow + 1_000 + n * 100));
+  const before = confirmations.callCount();
+  await time.sleep(5_000);
+  assert.deepEqual([firedCount - firedBefore, confirmations.callCount() - before], [30, 1]);
 });
 
 test("an onExpire that lets its key expire at once runs once a second", async (t) => {

@@ -18,6 +18,7 @@ export const invariants = {
   P7: "what a process knew to be committed stays",
   P8: "a partition never has fewer owners while it only moves",
   P13: "an owner serves degraded only once it has judged a majority of the owners lost",
+  Q1: "a query sees every call that was answered before it was sent, unless it may be stale by choice",
   C1: "at rest all owners hold equal state",
   C2: "a counter is the sum of the calls that took effect",
   C3: "a sent call takes effect exactly as often as its sender's turn",

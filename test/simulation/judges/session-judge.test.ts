@@ -85,6 +85,18 @@ test("a linearizable read that misses anybody's answered call is C16", () => {
   assert.deepEqual(verdict([others, call(2, [], { session: undefined })]), [], "any may be old");
 });
 
+test("a plain query that misses anybody's answered call is Q1, unless its function serves", () => {
+  const others = put(1, "a", { session: undefined, client: "client-1" });
+  const plain = { readFrom: undefined, session: undefined };
+  assert.deepEqual(verdict([others, call(2, ["a"], plain)]), []);
+  assert.deepEqual(verdict([others, call(2, [], plain)]), ["Q1"]);
+  const serving = [others, call(2, [], plain)].map((one) => ({
+    ...one,
+    functionName: "ledger" as const,
+  }));
+  assert.deepEqual(verdict(serving), []);
+});
+
 test("a read of a majority of the owners that misses anybody's answered call is C17", () => {
   const others = put(1, "a", { session: undefined, client: "client-1" });
   const of = (readFrom: 2 | 3): Partial<CallRecord> => ({ readFrom, session: undefined });

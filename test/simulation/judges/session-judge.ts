@@ -1,5 +1,5 @@
 /**
- * Judges what sessions, linearizable reads and reads of several owners were shown. Effects are only ever added to the entities
+ * Judges what sessions and queries were shown. Effects are only ever added to the entities
  * that they call, so "not older" is "shows all that was shown".
  */
 import { majority } from "../../../src/model/acks.ts";
@@ -22,6 +22,7 @@ export function judgeSessions(history: History, violations: Violations): void {
         judgeAsked(later, asks, { history, violations });
         judgeSession(later, calls, { history, violations });
       }
+      if (isCurrentByDefault(later)) judgeFresh("Q1", later, calls, violations);
       if (later.readFrom === "linearizable") judgeFresh("C16", later, calls, violations);
       if (isOfMajority(later, history)) judgeFresh("C17", later, calls, violations);
     }
@@ -71,13 +72,18 @@ function isPast(earlier: Shown, later: Shown, handedOnAt: number | undefined): b
   return later.session === "second" && earlier.answer.order <= (handedOnAt ?? 0);
 }
 
+/** Of the simulated functions, only the vault does not serve during splits. */
+function isCurrentByDefault({ functionName, operation, readFrom }: Shown): boolean {
+  return functionName === "vault" && operation === "seen" && readFrom === undefined;
+}
+
 function isOfMajority({ readFrom }: Shown, { replicas }: History): boolean {
   return typeof readFrom === "number" && readFrom >= majority(replicas);
 }
 
-/** C16 and C17: what was answered, or shown by what leads, before the read was sent. */
+/** Q1, C16 and C17: what was answered, or shown by what leads, before the read was sent. */
 function judgeFresh(
-  invariant: "C16" | "C17",
+  invariant: "Q1" | "C16" | "C17",
   later: Shown,
   calls: readonly Shown[],
   violations: Violations,

@@ -277,7 +277,7 @@ export class SearchCalls {
     });
   }
 
-  /** The state of each key on all nodes that take themselves for its primary. If none is right, any copy may win. */
+  /** The state of each key on its primary. While it has none, any copy may win. */
   #states(): States {
     const { faults, observer } = this.#setting;
     const all = faults.ledger.living().map(({ node }) => node!.parts);
@@ -285,11 +285,13 @@ export class SearchCalls {
       const name = `stock/${key}`;
       const termOf = ({ partitions }: (typeof all)[number]): number =>
         partitions.replica(partitions.partitionOf(name))?.standing.synced?.number ?? 0;
-      const leaders = all.filter(({ partitions }) =>
-        partitions.isPrimary(partitions.partitionOf(name)),
-      );
       // A node that is paused or cut off may not know yet that it has been replaced.
-      const isLed = leaders.some((one) => all.every((other) => termOf(other) <= termOf(one)));
+      const leaders = all.filter(
+        (one) =>
+          one.partitions.isPrimary(one.partitions.partitionOf(name)) &&
+          all.every((other) => termOf(other) <= termOf(one)),
+      );
+      const isLed = leaders.length > 0;
       const lots = (isLed ? leaders : all).flatMap(({ partitions, expiryNow }) => {
         const replica = partitions.replica(partitions.partitionOf(name));
         if (replica === undefined) return [];

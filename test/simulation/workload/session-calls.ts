@@ -29,7 +29,6 @@ const insideCall = {
   operation: "seen",
   isProtected: false,
   acks: undefined,
-  readFrom: "linearizable",
   session: undefined,
   targets: [],
   removes: "",
@@ -100,15 +99,24 @@ export class SessionCalls {
       node.parts.partitions.isPrimary(partitionOf(functionName, key, partitionCount)),
     );
     for (const [functionName, key] of led.slice(0, readInsideMax)) {
+      const readFrom = this.#random() < 0.5 ? "linearizable" : undefined;
       const sentAt = this.#cluster.time.now;
       const sentOrder = this.#workload.nextOrder();
       const handle = node.get(functionName, key) as unknown as SeenHandle;
-      const reading = handle.with({ readFrom: "linearizable", reply: "full", timeoutMs }).seen();
+      const reading = handle
+        .with({ ...(readFrom && { readFrom }), reply: "full", timeoutMs })
+        .seen();
       void reading.then(
         ({ value: seen, degraded, copies, hops, node: by }) => {
           const how = { type: "ok", degraded, copies, hops, node: by, seen } as const;
           const answer = { ...how, at: this.#cluster.time.now, order: this.#workload.nextOrder() };
-          const call = { ...insideCall, id: `inside-${sentOrder}`, functionName, key };
+          const call = {
+            ...insideCall,
+            id: `inside-${sentOrder}`,
+            functionName,
+            key,
+            readFrom,
+          } as const;
           this.#workload.calls.push({ ...call, timeoutMs, sentAt, sentOrder, answer });
         },
         (error: unknown) => {
