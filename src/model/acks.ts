@@ -10,8 +10,8 @@ export type ReaderCount = 2 | 3 | 4 | 5 | 6 | 7;
 /**
  * Where a query runs:
  * - `"primary"`: where the handlers run. It sees every change that was answered before the query
- *   was sent, unless that primary has been replaced without noticing yet;
- * - `"linearizable"`: also there, and the answer waits until a majority confirms the primary;
+ *   was sent, unless the function serves during splits;
+ * - `"linearizable"`: also there, but a majority confirms the primary, so no lease is trusted;
  * - `"any"`: on any owner, with the state that it knows to be committed;
  * - a number: on that many owners, or all if there are fewer. The newest answer counts.
  */

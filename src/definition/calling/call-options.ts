@@ -31,10 +31,11 @@ export interface CallOptions {
    */
   readonly whenSplit?: WhenSplit | undefined;
   /**
-   * Where queries run; handlers always run on the primary. `"any"` asks the nearest owner, which
-   * takes load off the primary but may show a state some milliseconds old; in a session, never one
+   * Where queries run; handlers always run on the primary. By default, a query sees every change that
+   * was answered before it began, unless its function serves during splits. `"any"` asks the nearest
+   * owner, which takes load off the primary but may show a state some milliseconds old; in a session, never one
    * older than the session has seen. `"linearizable"` costs a round trip to a majority and is never
-   * stale, whatever happened to the primary; without a majority it fails with `unavailable`. A
+   * stale, whatever clocks do; without a majority it fails with `unavailable`. A
    * number, 2 … 7, asks that many owners (all, if there are fewer) and returns the newest state
    * among them; if fewer can be reached, it fails with `unavailable`. Asking a majority never
    * misses an acknowledged write.
