@@ -71,7 +71,7 @@ test("a handler that has read a user holds up no change of that user", async (t)
   await Promise.all(lingering);
 });
 
-test("a handler that serves without a majority reads a user whose primary it can reach", async (t) => {
+test("without a majority, not even a handler that serves is shown a user, who may be banned by now", async (t) => {
   const { cluster, signUp } = await open(t);
   const { id } = (await signUp("ann")).user;
   const alone = cluster.primaryOf("authRow", keyOf("user", id));
@@ -80,7 +80,7 @@ test("a handler that serves without a majority reads a user whose primary it can
     cluster.nodes.map((node) => node.id).filter((other) => other !== alone),
   );
   await cluster.advance(30_000);
-  assert.equal((await cluster.node(alone).get("visitor", "any").read(id))?.name, "ann");
+  await assert.rejects(cluster.node(alone).get("visitor", "any").read(id), { code: "unavailable" });
 });
 
 test("userOf tells an autonomous handler why it cannot read", async (t) => {
