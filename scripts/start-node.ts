@@ -190,7 +190,7 @@ function announce(node: LatticeNode): void {
       (bucket === undefined ? "" : `  bucket ${bucket.url}\n`) +
       (heldAt === undefined
         ? ""
-        : `  HELD: ${heldRemark(heldAt).what} until latticework resume\n`) +
+        : `  PAUSED: ${heldRemark(heldAt).what} until latticework resume\n`) +
       `  Ctrl-C leaves\n` +
       `  Next: npm run node -- --port 0 --join ${address}`,
   );

@@ -287,7 +287,7 @@ export const verbs: readonly Verb[] = [
       },
       {
         flags: "--from <url>",
-        says: "start a new cluster as a copy of the one in this bucket, held until `latticework resume`",
+        says: "start a new cluster as a copy of the one in this bucket, paused until `latticework resume`",
       },
       {
         flags: "--at <time>",
@@ -412,7 +412,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Run a handler once on every key",
     details:
-      "INPUT is read as for call. Keys that are created after the start are left out. Without --resume, each command is a new job, which runs the handler again. Exits with code 1 if a key fails or is not reached.",
+      "INPUT is read as for call. Keys that are created after the start are left out. The command is refused while the same job is unfinished, because some keys would run it twice. Exits with code 1 if a key fails or is not reached.",
     options: [
       anyNode,
       keyPrefix,
@@ -422,6 +422,7 @@ export const verbs: readonly Verb[] = [
         flags: "--resume <id>",
         says: "continue a job of the last 24 hours, and retry its failed keys",
       },
+      { flags: "--force", says: "give up the same unfinished job, and run on every key again" },
     ],
     examples: [["each account credit 500 --prefix acme/", "credit all accounts of a customer"]],
     load: () => import("./jobs/each.ts"),
@@ -611,10 +612,14 @@ export const verbs: readonly Verb[] = [
       { flags: "--limit <count>", says: "tasks on a page (default: 50)" },
       { flags: "--after <cursor>", says: "continue after an earlier page" },
       { flags: "--id <id>", says: "one task of the key TARGET" },
+      { flags: "--retry", says: "resume tasks that are stuck at a step; needs --id or --all" },
+      { flags: "--all", says: "all stuck tasks that match" },
+      { flags: "--force", says: "confirm --retry, although a renamed step would run again" },
     ],
     examples: [
       ["tasks --status failed,stuck", "what needs attention, and why"],
       ["tasks order/17 --id pay-17", "one task's input and steps"],
+      ["tasks order --retry --all --force", "after a release that has added a step"],
     ],
     load: () => import("./operate/tasks.ts"),
   },
@@ -662,9 +667,9 @@ export const verbs: readonly Verb[] = [
   {
     usage: "resume",
     group: "Operate",
-    summary: "Let a copy of a cluster run its timers, tasks and sends",
+    summary: "Let a paused cluster run its timers, tasks and sends",
     details:
-      "A cluster that was started with --from serves calls, but holds its timers, tasks, sends, expiry and connectors. Once resumed, it does all that is overdue, even what the original has done already, such as sending mail. It cannot be held again. On any other cluster, this changes nothing.",
+      "A cluster is paused after a restore, an import with --no-timers, or a start with --from. It serves calls, but its timers, tasks, sends, expiry and connectors wait. Once resumed, it does all that is overdue, even what the original has done already, such as sending mail. It cannot be paused again. On any other cluster, this changes nothing.",
     options: [anyNode],
     examples: [["resume", "when the copy replaces the original"]],
     load: () => import("./operate/resume.ts"),
@@ -770,7 +775,7 @@ export const verbs: readonly Verb[] = [
       { flags: "--dry-run", says: "check every line without writing anything" },
       { flags: "--strict", says: "stop at the first rejected line" },
       { flags: "--rejects <file>", says: "save the lines that were not imported to this file" },
-      { flags: "--no-timers", says: "skip timers and expiry; a later import can add them" },
+      { flags: "--no-timers", says: "pause an empty cluster until `latticework resume`" },
       {
         flags: "--from-version <version>",
         says: "the version of lines that have none: 2, cart=2 or current; repeatable (default: 1)",
@@ -847,7 +852,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Restore a backup into a new cluster",
     details:
-      "The backup is verified before anything is written. Pending sends are delivered, and overdue timers fire. Keep clients out until the restore has finished. Use - for standard input.",
+      "The backup is verified before anything is written. The cluster is then paused: its sends, timers and tasks wait for `latticework resume`. Keep clients out until the restore has finished. Use - for standard input.",
     options: [
       anyNode,
       { flags: "--resume", says: "resume an interrupted restore" },

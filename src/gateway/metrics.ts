@@ -78,7 +78,7 @@ const ofNode: Metrics<NodeFigures> = {
     ({ bucket }) => Number(bucket?.problem !== undefined),
   ],
   held: [
-    "1 while the cluster is a copy that holds its timers, tasks and sends",
+    "1 while the cluster is paused, so that its timers, tasks and sends wait",
     ({ heldAt }) => Number(heldAt !== undefined),
   ],
   calls_retried_total: ["calls that came again", ({ counters }) => counters.retried],

@@ -476,11 +476,11 @@ export class NodeParts {
     const { links, partitions, cluster } = this;
     const { platform, disk } = this.foundation;
     const isAlone = (): boolean => cluster.members.size + cluster.unheard.size === 1;
-    const resumed = (): void => {
-      platform.logger.info("the copy is no longer held: its timers, tasks and sends now run");
+    const holdChanged = (isHeld: boolean): void => {
+      platform.logger.info(`the cluster's background work is ${isHeld ? "paused" : "resumed"}`);
       this.#announceAll();
     };
-    return new GenerationFence({ platform, disk, links, partitions, isAlone, resumed });
+    return new GenerationFence({ platform, disk, links, partitions, isAlone, holdChanged });
   }
 
   #watchMemory(): MemoryPressureMonitor {

@@ -58,7 +58,7 @@ export interface NodeStatus {
   /** How far the bucket is behind the cluster. It is absent unless the node has a bucket. */
   readonly bucket?: BucketStatus;
   /**
-   * Set if the cluster is a copy that holds its timers, tasks, sends and expiry until it is resumed:
+   * Set if the cluster is paused, so that its timers, tasks, sends and expiry wait until it is resumed:
    * the time of the instant that it was copied from, in milliseconds since the epoch.
    */
   readonly heldAt?: number;

@@ -29,6 +29,11 @@ export interface ReplicatedEntity<Self> {
    */
   readonly retryBytes: number;
   /**
+   * The part of `retryBytes` for idempotency keys that are kept for a day. It is given up if memory
+   * runs short, and so counts towards no limit that refuses calls.
+   */
+  readonly dayBytes?: number;
+  /**
    * Drops the dedupe records of calls that expired before the time `watermark`, as they can no
    * longer run.
    */

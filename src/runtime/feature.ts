@@ -66,7 +66,7 @@ export interface Runtime extends TurnServices {
    */
   readonly clusterNow: () => number;
   /**
-   * Whether the cluster is a copy of another, and must not begin any work by itself: no timers,
+   * Whether the cluster is paused after a restore, and must not begin any work by itself: no timers,
    * tasks, sends or events. When that ends, `onPartition` is called for all partitions.
    */
   readonly isHeld: () => boolean;
@@ -133,7 +133,10 @@ export interface Runtime extends TurnServices {
   readonly hasCluster: () => boolean;
   /** Looks for a node of the cluster at an address. */
   readonly dial: (address: string) => void;
-  readonly fence: Pick<GenerationFence, "generation" | "genesis" | "heldAt" | "begin" | "resume">;
+  readonly fence: Pick<
+    GenerationFence,
+    "generation" | "genesis" | "heldAt" | "begin" | "hold" | "resume" | "heard"
+  >;
   readonly clients: Pick<
     ClientSessions,
     "isConnected" | "push" | "hasRoom" | "announceLeaving" | "close"

@@ -308,6 +308,11 @@ export class Entity implements EntityParts {
     return this.dedupeIfAny?.bytes ?? 0;
   }
 
+  /** The part of `retryBytes` that day records take (`envelope/day-records.ts`). */
+  get dayBytes(): number {
+    return this.dedupeIfAny?.dayBytes ?? 0;
+  }
+
   /** When the next of the call records that are live at `watermark` expires; `Infinity` for none. */
   nextCallExpiry(watermark: number): number {
     return this.dedupe.records(watermark).reduce((at, { until }) => Math.min(at, until), Infinity);
@@ -537,6 +542,7 @@ export class Entity implements EntityParts {
     DedupeTable,
     | "bytes"
     | "countBelow"
+    | "dayRecords"
     | "isOver"
     | "knows"
     | "lookup"

@@ -72,8 +72,6 @@ export interface WholeState {
    * @default false
    */
   readonly isAlive?: boolean;
-  /** Set if the write gives the entity no expiry, although its function has a `ttlMs`. */
-  readonly skipsTtl?: boolean;
   /** Set if the tables are not among the fields, but are loaded apart from them. */
   readonly load?: Load;
   /**

@@ -47,7 +47,7 @@ export interface LastChange {
  */
 export const clockHeader = "sender-clock";
 
-/** The work that a copy holds until it is resumed. */
+/** The work that a paused cluster holds back until it is resumed. */
 export const heldWork = "timers, tasks, sends, expiry and connectors";
 
 export function instantText(at: number): string {
@@ -68,11 +68,11 @@ export function bucketFacts(view: BucketView): Readonly<Record<string, string>> 
   };
 }
 
-/** Says that the cluster is a held copy of the instant at `heldAt`, and how to let it go. */
+/** Says that the cluster is paused at the time `heldAt`, and how to resume it. */
 export function heldRemark(heldAt: number) {
   return {
-    what: `this cluster is a held copy from ${instantText(heldAt)}: its ${heldWork} do not run`,
-    advice: "they would repeat what the original has done since then; to let them run",
+    what: `this cluster is a paused copy from ${instantText(heldAt)}: its ${heldWork} do not run`,
+    advice: "they may repeat what the original has done since then; to let them run",
     command: ["resume"],
   };
 }

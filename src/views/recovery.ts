@@ -17,8 +17,6 @@ export interface Recovery {
   readonly doubtfulSendCount: number;
   /** The sends and events that may have arrived before too, but found no room there, and are delivered. */
   readonly overflow?: Deliveries;
-  /** The sends and events between loaded keys, whose handlers may have run before. */
-  readonly repeated?: Deliveries;
   /** The number of unique values that two keys now have, and descriptions of the first few. */
   readonly duplicateCount: number;
   readonly duplicates: readonly string[];
@@ -62,10 +60,6 @@ function lossesOf(recovery: Recovery): string[] {
   lines.push(
     "A send or event that was arriving there at the loss may run again, and repeat what its handler did to other keys.",
   );
-  if (recovery.repeated !== undefined)
-    lines.push(
-      `The saved sends and events for loaded keys run again: up to ${recovery.repeated.count}, on keys of ${recovery.repeated.functions.join(", ")}. What their handlers had done to other keys happens twice: check the keys that they call, send to or emit to.`,
-    );
   if (doubtfulSendCount > 0)
     lines.push(
       `${counted(doubtfulSendCount, "send")} may have arrived already: see latticework failed.`,

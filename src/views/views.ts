@@ -82,10 +82,7 @@ export interface Overview extends Percentiles {
   readonly connectors?: readonly ConnectorView[];
   /** The state of the continuous backup. Absent if no node has a bucket. */
   readonly bucket?: BucketView;
-  /**
-   * Set while the cluster is a held copy: the time of the instant that it was copied from. Being
-   * held does not make the cluster unhealthy.
-   */
+  /** Set while the cluster is paused: the time of the instant that it was copied from. */
   readonly heldAt?: number;
 }
 

@@ -7,7 +7,7 @@ import type { Page } from "playwright-core";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { resendMsMax } from "../../src/client/offline/call-queue.ts";
-import { idempotencyKeyMs } from "../../src/runtime/turns/retention.ts";
+import { idempotencyKeyMsMin } from "../../src/state/envelope/day-records.ts";
 import { openModule, reloadStored } from "../support/open-page.ts";
 import { requires } from "../support/requires.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";
@@ -218,7 +218,7 @@ test(
 );
 
 test("a call is sent again only while nodes remember it", () => {
-  assert.ok(resendMsMax < idempotencyKeyMs);
+  assert.ok(resendMsMax < idempotencyKeyMsMin);
 });
 
 test("outside of browsers, and without a name, offline is refused", async () => {

@@ -50,7 +50,8 @@ test("a move names the tasks that it leaves behind, and fails if it skips a newe
   await from.node.get("cart", "bob").name("bob");
   assert.doesNotMatch((await from.run("export all")).stderr, /export lacks|0\.8\.0/);
   await to.run("import all --no-timers");
-  assert.doesNotMatch((await to.run("export")).stdout, /expiresAt/);
+  assert.equal((await runCli(["status", "--node", to.node.address])).how, 5);
+  assert.match((await from.run("import all --no-timers")).stderr, /empty or paused/);
 
   await from.node.get("cart", "ann").order();
   await from.node.get("cart", "bob").name(null);

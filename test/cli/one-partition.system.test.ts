@@ -167,6 +167,7 @@ test("a backup of one partition restores into 1,024, and back", async (t) => {
   const move = async (from: BankNode, to: BankNode, round: number): Promise<void> => {
     await run(from, `state backup backup-${round}`);
     await run(to, `state restore backup-${round}`);
+    await run(to, "resume");
     for (const key of keys) await to.get("account", key).pay("ann");
     assert.equal(await to.get("account", "ann").balance(), round * keys.length);
     assert.equal((await to.total("account", { sum: "balance" })).sum, 10 * keys.length);

@@ -271,6 +271,7 @@ test("a backup to standard output is restored with its sends, once, also if that
   for (const written of [1, 0]) {
     const counts = (await resultOf(to, "restore", "piped", "--resume")) as Counts;
     assert.deepEqual([counts.written, counts.same, counts.later], [written, 2 - written, 0]);
+    assert.equal(await to.bucket.resume(), written === 1);
     await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
     assert.deepEqual([await sent(), await passed()], [2, 3]);
   }
@@ -293,6 +294,7 @@ test("bad lines in a backup are reported once, and keep out no other key", async
     const { how, stdout } = await run(to, "restore", "flawed", "--json", ...flags);
     const { written, same, failed } = JSON.parse(stdout) as Counts & { failed: number };
     assert.deepEqual([how, written + same, failed], [1, 2, 3], stdout);
+    await to.bucket.resume();
     await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
     assert.deepEqual([await sent(), await passed()], [2, 3]);
   }
@@ -341,6 +343,7 @@ test("backups of every released format can be restored", async (t) => {
     const target = await start([], { ...kept, ...underWay });
     t.after(() => target.stop());
     await resultOf(target, "restore", path.join(backups, format));
+    assert.equal(await target.bucket.resume(), true);
     await until("all is delivered", patienceMs, () => whyBusy([target]) === undefined);
     const expected = await readFile(path.join(backups, format, "exported.ndjson"), "utf8");
     assert.deepEqual(lasting((await run(target, "export")).stdout), lasting(expected));
@@ -352,6 +355,7 @@ test("sends and events under way in a backup of 0.2.0 arrive once, in order, and
   const target = await start([], inOrder);
   t.after(() => target.stop());
   await resultOf(target, "restore", path.join(import.meta.dirname, "backups/busy-pairs"));
+  await target.bucket.resume();
   for (const key of ["a", "b", "c"]) {
     const writer = target.get<typeof inOrder.writer>("writer", key);
     await writer.write(5);

@@ -7,7 +7,8 @@ import { fieldsMax, kindDepthMax } from "../../src/definition/checks/shape.ts";
 import { functionsMax } from "../../src/definition/function-set.ts";
 import { timerDelayMsMax, timerIdLengthMax } from "../../src/definition/timers.ts";
 import { meteredKeysMax, topKeysMax } from "../../src/runtime/metering/metering.ts";
-import { idempotencyKeyMs } from "../../src/runtime/turns/retention.ts";
+import { dayBytesMax } from "../../src/features/memory/idempotency-keys.ts";
+import { idempotencyKeyMs } from "../../src/state/envelope/day-records.ts";
 import { idleMsMax } from "../../src/features/tasks/run.ts";
 import { idleRunsMax } from "../../src/features/tasks/runs.ts";
 import { firingsMax } from "../../src/features/timers/timer-delivery.ts";
@@ -58,6 +59,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "total size of the encoded inputs of one client's watches": bytes(limits.watchInputsBytesMax),
   "idempotency key": `${count(idempotencyKeyLengthMax)} characters`,
   "lifetime of an idempotency key after the call ends": seconds(idempotencyKeyMs),
+  "idempotency keys that one key remembers for that long": bytes(dayBytesMax),
   "nested `ctx.get` calls, or stages of a chain": count(limits.callDepthMax),
   "keys that a transaction calls (all within its `deadlineMs`)": count(limits.calledKeysMax),
   "keys in `ctx.transact`, including the handler's own key": count(limits.transactionKeysMax),

@@ -125,12 +125,12 @@ test("an idle cluster is not behind; a failing bucket and a node without it are 
   assert.equal(lacking?.isGood, false);
 });
 
-test("a copy is shown as held until it is resumed", async () => {
+test("a copy counts as unhealthy until it is resumed", async () => {
   const { ask, add, start } = await shop({ a: { bucket } });
   const { at } = await ask<PastView>(`GET past/cart/a/b?at=${await add("tea")}`);
   await start("copy", { bucket: "s3://simulated/trial", from: bucket });
   const { heldAt, healthy } = await ask<Overview>("GET overview");
-  assert.deepEqual([heldAt, healthy], [at, true]);
+  assert.deepEqual([heldAt, healthy], [at, false]);
   const { findings } = await ask<DoctorView>("GET doctor");
   assert.ok(findings.some(({ command }) => command?.[0] === "resume"));
   assert.deepEqual(await ask("POST resume", ["operate"]), { wasHeld: true });

@@ -26,7 +26,10 @@ describe("deployed code of 0.8.0", { concurrency: 2 }, () => {
         const { how, stderr } = await project.run([...words, "--node", node.address]);
         assert.equal(how, 0, stderr);
       };
-      if (form === "backup") await run("state", "restore", form);
+      if (form === "backup") {
+        await run("state", "restore", form);
+        await run("resume");
+      }
 
       const get = await project.connect([node]);
       const call = (name: string, input?: string) => get("cart", "ann")[name]!(input);

@@ -34,6 +34,7 @@ describe("with the last release", requires("history"), () => {
     const restored = await Site.open(t, options);
     await restored.add("new", 0);
     await restored.succeed("new", 0, "state", "restore", backup);
+    await restored.succeed("new", 0, "resume");
     await checkLetters(restored);
 
     await site.add("new", 0);

@@ -38,6 +38,7 @@ describe("from the last release", { ...requires("history"), concurrency: 2 }, ()
     await site.succeed("old", 0, "state", "backup", "../backup");
     await site.restartAll("new");
     await site.succeed("new", 0, "state", "restore", "../backup");
+    await site.succeed("new", 0, "resume");
     await check();
   });
 

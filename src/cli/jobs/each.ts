@@ -9,7 +9,7 @@ import { UsageError } from "../usage-error.ts";
 import { inputOf, jsonOf } from "../values.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 import { jobFlagsOf } from "./job-flags.ts";
-import { JobRun, listKeys, planOf } from "./job-run.ts";
+import { JobRun, listKeys, noteStage, planOf } from "./job-run.ts";
 import { examplesText, isComplete, troubleLines } from "./report-text.ts";
 
 function jobOf(invocation: Invocation) {
@@ -19,6 +19,8 @@ function jobOf(invocation: Invocation) {
   const { rate, ...flags } = jobFlagsOf(invocation);
   if (resume !== undefined && flags.isDryRun)
     throw new UsageError("--dry-run counts all keys, so it cannot be combined with --resume");
+  if (resume !== undefined && invocation.options["force"] === true)
+    throw new UsageError("--force begins a new job, so it cannot be combined with --resume");
   const job: Job = {
     action: "call",
     functionName,
@@ -33,12 +35,14 @@ function jobOf(invocation: Invocation) {
 export const run: RunVerb = async (invocation, terminal) => {
   const { job, rate, handler } = jobOf(invocation);
   const { functionName } = job;
-  const { resume } = invocation.options;
+  const { resume, force } = invocation.options;
   const cluster = await Cluster.reach(invocation);
   const plan = await planOf(cluster, job);
   const way = `repeat the command within 24 hours of its start, with --resume ${plan.id}`;
   if (!job.isDryRun && !(await hasListed(listKeys(cluster, job, plan), terminal)))
     return exitCodes.failed;
+  if (!job.isDryRun && resume === undefined)
+    await noteStage(cluster, job, plan, force === true ? "begin?force" : "begin");
   // The id comes before any handler runs, because this process may be killed.
   if (!job.isDryRun) terminal.result({ id: plan.id }, () => `If this is interrupted, ${way}`);
   const report = await new JobRun({ cluster, terminal, job, plan, rate }).finish();
@@ -49,6 +53,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result({ function: functionName, ...report }, () =>
     [`${handler} ${outcome}`, ...troubleLines(report)].join("\n"),
   );
+  if (isComplete(report) && !job.isDryRun) await noteStage(cluster, job, plan, "finish");
   if (isComplete(report)) return exitCodes.ok;
   if (!job.isDryRun) terminal.comment(`To run it on the remaining keys only, ${way}`);
   return exitCodes.failed;

@@ -14,7 +14,7 @@ import {
   type StepResult,
 } from "../../model/job.ts";
 import { Progress } from "../progress.ts";
-import { Patience, type Cluster } from "../state/cluster.ts";
+import { Patience, patiently, type Cluster } from "../state/cluster.ts";
 import type { Terminal } from "../terminal.ts";
 
 const partitionsAtOnce = 4;
@@ -63,14 +63,15 @@ export function listKeys(cluster: Cluster, job: Job, { id }: JobPlan): Promise<u
   return patiently(cluster, () => cluster.next().send(page, body, listingMs));
 }
 
-async function patiently<T>(cluster: Cluster, ask: () => Promise<T>): Promise<T> {
-  for (const patience = new Patience(cluster); ;) {
-    try {
-      return await ask();
-    } catch (error) {
-      await patience.after(error);
-    }
-  }
+/** Tells the cluster that a job begins or has finished, so that it can refuse to repeat an unfinished one. */
+export function noteStage(
+  cluster: Cluster,
+  job: Job,
+  { id }: JobPlan,
+  stage: "begin" | "begin?force" | "finish",
+): Promise<unknown> {
+  const body = JSON.stringify({ ...job, id });
+  return patiently(cluster, () => cluster.next().send(`job/${stage}`, body));
 }
 
 export class JobRun {

@@ -90,11 +90,15 @@ async function confirm(command: WorkCommand, view: FailedView | undefined): Prom
 }
 
 /** Posts the order, and shows its progress and result. @throws LatticeError if work may be left */
-async function followSweep(command: WorkCommand, action: TaskAction): Promise<void> {
+export async function followSweep(
+  command: WorkCommand,
+  action: TaskAction,
+  route = `${action}-failed`,
+): Promise<void> {
   const { operator, terminal } = command;
   const done = action === "retry" ? "retried" : "discarded";
   let last: SweepProgress | undefined;
-  for await (last of operator.perform<SweepProgress>(pathOf(command, `${action}-failed`)))
+  for await (last of operator.perform<SweepProgress>(pathOf(command, route)))
     terminal.progress(sweepText(done, last, "item"));
   if (last?.problems === undefined)
     throw new LatticeError("unavailable", "the node stopped answering: repeat the command");

@@ -1,4 +1,4 @@
-/** `latticework resume`: lets a cluster that was started with `--from` do the work that it holds. */
+/** `latticework resume`: lets a paused cluster do its background work. */
 import { heldWork } from "../../views/bucket-views.ts";
 import { givenNode } from "../given-node.ts";
 import type { RunVerb } from "../verb.ts";
@@ -9,8 +9,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   const answer = await operator.send<{ readonly wasHeld: boolean }>("resume", "");
   terminal.result(answer, () =>
     answer.wasHeld
-      ? `the copy now runs its ${heldWork}, beginning with all that is overdue`
-      : "the cluster is not a held copy: nothing has changed",
+      ? `the cluster now runs its ${heldWork}, beginning with all that is overdue`
+      : "the cluster is not paused: nothing has changed",
   );
   terminal.next(["status", ...givenNode(invocation)]);
 };

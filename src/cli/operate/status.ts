@@ -1,7 +1,7 @@
 /**
  * `latticework status`: lists the nodes and any problems. Exits with code 5 if there are problems.
  */
-import { bucketFacts, heldRemark } from "../../views/bucket-views.ts";
+import { bucketFacts } from "../../views/bucket-views.ts";
 import { evictedNote } from "../../views/failed-work.ts";
 import {
   briefNodeRows,
@@ -48,7 +48,6 @@ function harmlessRemarks(view: Overview): Remark[] {
   return [
     ...(view.warnings ?? []),
     view.deployBuild,
-    view.heldAt === undefined ? undefined : heldRemark(view.heldAt),
     ...(view.savedAside ?? []),
     ...(view.failingKeys ?? []),
     ...taskRemarks(view.tasks),

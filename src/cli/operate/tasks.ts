@@ -1,4 +1,4 @@
-/** `latticework tasks`: lists the cluster's tasks, or shows one. */
+/** `latticework tasks`: lists the cluster's tasks, shows one, or retries those that are stuck. */
 import { taskIdPrefix } from "../../views/failed-work.ts";
 import { hidden, hiddenNotes } from "../../views/failure-rows.ts";
 import {
@@ -15,13 +15,27 @@ import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";
 import { timeText } from "../time-text.ts";
+import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
+import { followSweep } from "./failed.ts";
 import { readTasks, workCommandOf, type WorkCommand } from "./work-command.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const command = await workCommandOf(invocation, terminal);
+  if (command.action !== undefined) return retryStuck(command);
   return command.query["id"] === undefined ? list(command) : show(command);
 };
+
+async function retryStuck(command: WorkCommand): Promise<ExitCode> {
+  const { status = "stuck", ...query } = command.query;
+  if (status !== "stuck" || query["force"] === undefined) {
+    const why = "--retry is for stuck tasks, and needs --force, because a renamed step runs again";
+    throw new UsageError(`${why}; to retry failed tasks, use latticework failed`);
+  }
+  await followSweep({ ...command, query }, "retry", "retry-stuck");
+  suggest(command, ["tasks", "--status", "stuck"]);
+  return exitCodes.ok;
+}
 
 async function list(command: WorkCommand): Promise<ExitCode> {
   const { terminal } = command;

@@ -30,7 +30,7 @@ export function announce(terminal: Terminal, started: Started, host: string | un
   if (bucket !== undefined) terminal.comment(`  bucket   ${bucket}`);
   if (heldAt !== undefined) {
     const { what, advice, command } = heldRemark(heldAt);
-    terminal.comment(terminal.paint("yellow", `● HELD: ${what}`));
+    terminal.comment(terminal.paint("yellow", `● PAUSED: ${what}`));
     terminal.comment(`  ${advice}: ${pasteable([...command, "--node", near])}`);
   }
   terminal.next(["status", "--node", near]);

@@ -2,20 +2,22 @@
  * Gives a cluster a new identity (generation) before data from another cluster is loaded, so that
  * nodes of that other cluster cannot join it.
  */
-import { Patience, type Cluster } from "./cluster.ts";
+import { patiently, type Cluster } from "./cluster.ts";
+
+export async function beginGeneration(cluster: Cluster): Promise<void> {
+  await patiently(cluster, () => cluster.next().post("generation"));
+}
 
 /**
- * Gives the cluster a new identity (generation), so that it refuses the nodes of the cluster whose
- * data is being copied into it.
+ * Begins a generation whose background work is paused. Returns false, and changes nothing, if the
+ * cluster has keys and is not paused.
+ * @param query may have the time `at` which expiry stands still, or ask for a `dry-run`
  */
-export async function beginGeneration(cluster: Cluster): Promise<void> {
-  const patience = new Patience(cluster);
-  for (;;) {
-    try {
-      await cluster.next().post("generation");
-      return;
-    } catch (error) {
-      await patience.after(error);
-    }
-  }
+export async function pauseCluster(
+  cluster: Cluster,
+  query: Readonly<Record<string, string>>,
+): Promise<boolean> {
+  const page = `pause?${new URLSearchParams(query).toString()}`;
+  const ask = () => cluster.next().send<{ readonly isPaused: boolean }>(page, "");
+  return (await patiently(cluster, ask)).isPaused;
 }

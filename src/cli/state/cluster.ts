@@ -117,6 +117,17 @@ export class Cluster {
   }
 }
 
+/** Repeats a request after temporary failures, as far as `Patience` allows. */
+export async function patiently<T>(cluster: Cluster, ask: () => Promise<T>): Promise<T> {
+  for (const patience = new Patience(cluster); ;) {
+    try {
+      return await ask();
+    } catch (error) {
+      await patience.after(error);
+    }
+  }
+}
+
 /** Paces and limits retries after temporary failures, such as the death of a node. */
 export class Patience {
   readonly #cluster: Cluster;

@@ -3,6 +3,7 @@
  * changes are not overwritten, so the command is safe to repeat.
  */
 import type { FieldTypes } from "../../views/field-types.ts";
+import { heldWork } from "../../views/bucket-views.ts";
 import { printable } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
@@ -11,7 +12,7 @@ import type { Terminal } from "../terminal.ts";
 import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { beginGeneration } from "./begin-generation.ts";
+import { beginGeneration, pauseCluster } from "./begin-generation.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { importFlagsOf, wordsOf, type ImportFlags } from "./import-flags.ts";
@@ -30,6 +31,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const flags = await withReplaceTime(given, cluster, terminal);
   const page = pageOf(flags, versions);
   const report = new ImportReport(flags, rows?.header?.text);
+  if (flags.timers === false) await pauseForImport(cluster, dryRun);
   if (flags.prune === true) report.pruned = await prune(flags, cluster, terminal);
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { admits, refused, warned } = report;
@@ -55,10 +57,21 @@ export const run: RunVerb = async (invocation, terminal) => {
   });
   report.tell(counts, terminal);
   if (rows !== undefined) explainRows(rows, report.laterCount, terminal);
+  if (flags.timers === false && !dryRun)
+    terminal.comment(`The cluster is paused: its ${heldWork} wait for latticework resume.`);
   const real = wordsOf(confirmed(given, rows));
   terminal.next([...(dryRun && !report.hasFailures ? real : ["status"]), ...nodes]);
   return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
+
+/** @throws UsageError if the cluster is in use */
+async function pauseForImport(cluster: Cluster, isDryRun: boolean): Promise<void> {
+  if (await pauseCluster(cluster, isDryRun ? { "dry-run": "" } : {})) return;
+  throw new UsageError(
+    "--no-timers pauses the whole cluster, so it needs one that is empty or paused, and this one has keys: " +
+      'import without the flag, and first remove "timers" and "expiresAt" from the lines if you do not want them',
+  );
+}
 
 /** Adds `--yes` if the import would ask for it, since its dry run has shown the warning. */
 function confirmed(flags: ImportFlags, rows: RowsFile | undefined): ImportFlags {
@@ -150,11 +163,10 @@ async function withReplaceTime(
 }
 
 function pageOf(flags: ImportFlags, versions: readonly string[]): string {
-  const { dryRun, timers, replace } = flags;
+  const { dryRun, replace } = flags;
   // Rows say nothing of timers.
-  const query = new URLSearchParams(flags.function === undefined ? "" : "no-timers");
+  const query = new URLSearchParams(flags.function === undefined ? "" : "keep-timers");
   if (dryRun === true) query.set("dry-run", "");
-  if (timers === false) query.set("no-timers", "");
   if (flags.prune === true) query.set("unedited", "");
   if (typeof replace === "string") query.set("replace-before", replace);
   for (const version of versions) query.append("from-version", version);

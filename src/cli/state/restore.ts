@@ -1,15 +1,16 @@
 /**
  * `latticework state restore /backups/monday`: restores a backup into a new cluster. The whole
- * backup is verified before anything is written.
+ * backup is verified before anything is written, and the cluster stays paused until it is resumed.
  */
 import { isCut } from "../../old-formats/backup.ts";
+import { heldWork } from "../../views/bucket-views.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { openBackup } from "./backup-file.ts";
-import { beginGeneration } from "./begin-generation.ts";
+import { pauseCluster } from "./begin-generation.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { keysOf } from "./copy-out.ts";
@@ -20,17 +21,16 @@ import { tellLeftOut } from "./unfinished-keys.ts";
 export const run: RunVerb = async (invocation, terminal) => {
   const [from = "-"] = invocation.words;
   const cluster = await Cluster.reach(invocation);
-  if (invocation.options["resume"] !== true && !(await cluster.isEmpty())) {
-    const way = "start an empty cluster, or add --resume to continue an interrupted restore";
-    throw new UsageError(
-      `a backup can only be restored into a new cluster, and this one already has keys: ${way}`,
-    );
-  }
+  const isResumed = invocation.options["resume"] === true;
+  if (!isResumed && !(await cluster.isEmpty())) throw notEmpty();
   const backup = await openBackup(from, (share) => {
     terminal.progress(`checking ${Math.floor(share * 100)} %`);
   });
   try {
     const { file, manifest } = backup;
+    const isPaused = await pauseCluster(cluster, { at: manifest.at ?? manifest.begunAt });
+    // The operator may have resumed the cluster after the first part of the restore.
+    if (!isPaused && !isResumed) throw notEmpty();
     const refusals = new Refusals();
     const importing = ["state", "import", file, ...givenNode(invocation)];
     const withCode = invocation.options["code"] !== false;
@@ -59,7 +59,13 @@ export const run: RunVerb = async (invocation, terminal) => {
     tellLeftOut(manifest, terminal);
     if (!isFinished)
       terminal.comment("The restore is not finished: fix the cause, then resume it.");
-    const next = isFinished ? ["status"] : ["state", "restore", from, "--resume"];
+    else if (isPaused)
+      terminal.comment(
+        `The cluster is paused: its ${heldWork} wait for latticework resume. They may repeat what the original has done since the backup.`,
+      );
+    const next = isFinished
+      ? [isPaused ? "resume" : "status"]
+      : ["state", "restore", from, "--resume"];
     terminal.next([...next, ...givenNode(invocation)]);
     return laterCount + failedCount === 0 ? exitCodes.ok : exitCodes.failed;
   } finally {
@@ -67,9 +73,15 @@ export const run: RunVerb = async (invocation, terminal) => {
   }
 };
 
+function notEmpty(): UsageError {
+  const way = "start an empty cluster, or add --resume to continue an interrupted restore";
+  return new UsageError(
+    `a backup can only be restored into a new cluster, and this one already has keys: ${way}`,
+  );
+}
+
 /** Restores a backup of format 1 by importing its keys. */
 async function restoreKeys({ backup, cluster, terminal, refusals }: Restoring): Promise<Restored> {
-  await beginGeneration(cluster);
   const { written } = await copyIn({
     cluster,
     terminal,

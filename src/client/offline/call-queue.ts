@@ -51,8 +51,8 @@ interface Notice {
 }
 
 /**
- * How long a stored call may be resent. Nodes remember its idempotency key for ten minutes, which
- * leaves one minute for the call to arrive.
+ * How long a stored call may be resent. Even when short of memory, nodes remember its idempotency key
+ * for ten minutes, which leaves one minute for the call to arrive.
  */
 export const resendMsMax = 9 * 60 * 1_000;
 /** A stored call fails after being refused for this long, because it blocks all later calls. */

@@ -1,5 +1,5 @@
 /** The page that summarizes the cluster's health, load and recent events. */
-import { bucketFacts, heldRemark } from "../../views/bucket-views.ts";
+import { bucketFacts } from "../../views/bucket-views.ts";
 import { briefNodeRows, connectorRow, releaseRow } from "../../views/rows.ts";
 import type { Moment, Overview, Remark } from "../../views/views.ts";
 import { counted, rounded, undefinedFunctionText } from "../../views/wording.ts";
@@ -28,7 +28,6 @@ export function OverviewPage({ overview, samples }: PageProps) {
           <p class={`notice summary ${view.healthy ? "good" : "bad"}`} role="status">
             {view.summary}
           </p>
-          {view.heldAt !== undefined && <Warning remark={heldRemark(view.heldAt)} />}
           {view.savedAside?.map((remark) => (
             <Warning key={remark.advice} remark={remark} />
           ))}

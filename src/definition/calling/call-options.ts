@@ -45,7 +45,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Calls of the same operation on the same key with the same idempotency key take effect once,
-   * even if the caller restarted in between. 1 … 256 characters, remembered for 10 minutes.
+   * even if the caller restarted in between. 1 … 256 characters, remembered for a day
+   * (for at least 10 minutes if memory runs short).
    */
   readonly idempotencyKey?: string | undefined;
   /**

@@ -10,6 +10,7 @@ import { attachmentsOperation, attachmentsQuery } from "./attachments.ts";
 import { stillReserved } from "./cut-entry.ts";
 import { cutOperation, HeldCuts } from "./held-cuts.ts";
 import { batchOperation, loadOperation } from "./load-rows.ts";
+import { mayPause, pauseCluster, pauseOperations } from "./pause.ts";
 import { placeholderHooks } from "./placeholders.ts";
 import { restorationOperation, restoreOperation } from "./restore-key.ts";
 import { StagedLoads } from "./staged-loads.ts";
@@ -23,6 +24,8 @@ export interface Backups extends Hooks {
   takeCut(): Promise<Cut>;
   keepCut(id: string): void;
   endCut(id: string): void;
+  mayPause(): Promise<boolean>;
+  pause(at: number): Promise<boolean>;
 }
 
 export const backupFeature: Feature<Backups> = (runtime) => {
@@ -50,7 +53,10 @@ export const backupFeature: Feature<Backups> = (runtime) => {
     takeCut: () => takeCut(runtime),
     keepCut: (id) => keepCut(runtime, id),
     endCut: (id) => endCut(runtime, id),
+    mayPause: () => mayPause(runtime),
+    pause: (at) => pauseCluster(runtime, at),
     operations: {
+      ...pauseOperations(runtime),
       [adoptOperation]: adoptionOperation(runtime, staged, timers),
       [attachmentsOperation]: attachmentsQuery(runtime),
       [restoreOperation]: restorationOperation(runtime, staged),

@@ -63,8 +63,8 @@ export interface WriteOptions {
    */
   readonly replaceBefore?: number;
   /**
-   * Whether to ignore the entry's timers and expiry, and skip expired entries. The key keeps those
-   * that it has. Backup entries ignore this.
+   * Whether the key keeps its timers and expiry, because the entry is a row of a table and says
+   * nothing of them.
    */
   readonly leavesTimers?: boolean;
   /**
@@ -141,9 +141,6 @@ export async function writeState(
   checkTarget(writing.registry, entry, options);
   const name = entityName(entry.function, entry.key);
   const key = await checkedKey(writing, entry, leavesTimers);
-  // An expired key would come back to life if it were written without its expiry.
-  if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
-    return "same";
   const before = replaceBefore * hybridTicksPerMs;
   const how = { before, isOneOfMany, isDryRun, isUnedited: isUnedited === true, warn };
   const adoption = await adopt(writing, name, key, how);
@@ -302,11 +299,9 @@ function stateOf(
   const fields = fieldsFromPlain(definition.shape, plain);
   const about = fieldKeysOf(definition.shape);
   return {
-    fields: leavesTimers ? fields : { ...fields, ...hidden },
+    fields: { ...fields, ...hidden },
     changedAt: Math.floor(changedAt * hybridTicksPerMs),
-    about: leavesTimers ? about : [...about, timersField, expiryField],
-    // The key would otherwise expire at another time than its own.
-    skipsTtl: leavesTimers && expiryField in hidden,
+    about: leavesTimers ? [...about, ...Object.keys(hidden)] : [...about, timersField, expiryField],
   };
 }
 

@@ -15,6 +15,7 @@ import { eachPrefix, type AdmittedJob } from "./job-turn.ts";
 import { listKeys, listOperation, listPartition } from "./starting-keys.ts";
 import { runStep, stepOperation } from "./step.ts";
 import { listOperations } from "./stored-list.ts";
+import { beginJob, finishJob, unfinishedOperations } from "./unfinished.ts";
 
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
@@ -24,13 +25,18 @@ declare module "../../runtime/hooks.ts" {
 
 interface Jobs extends Hooks {
   readonly listKeys: (job: AdmittedJob, isResumed: boolean) => ReturnType<typeof listKeys>;
+  readonly beginJob: (job: AdmittedJob, isForced: boolean) => Promise<void>;
+  readonly finishJob: (job: AdmittedJob) => Promise<void>;
 }
 
 export function jobsFeature(runtime: Runtime): Jobs {
   const { registry } = runtime;
   return {
     listKeys: (job, isResumed) => listKeys(runtime, job, isResumed),
+    beginJob: (job, isForced) => beginJob(runtime, job, isForced),
+    finishJob: (job) => finishJob(runtime, job),
     operations: {
+      ...unfinishedOperations(runtime),
       ...listOperations(runtime),
       ...answering(listOperation, ({ input }) => listPartition(runtime, input)),
       ...answering(stepOperation, ({ input }) => runStep(runtime, input)),

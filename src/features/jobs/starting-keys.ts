@@ -49,7 +49,7 @@ function listsLost(): LatticeError {
   const why =
     "this cluster does not know which keys existed when the job started: that list lasts 24 hours, " +
     "and is not part of a backup or an export";
-  const way = "start a new job, with a handler that skips the keys that are done";
+  const way = "start a new job with --force, and a handler that skips the keys that are done";
   return new LatticeError("failed_precondition", `${why}; ${way}`);
 }
 

@@ -110,7 +110,7 @@ export function checkRemoved({ registry }: Pick<Runtime, "registry">, functionNa
 function checkRemembered({ clusterNow, partitions, platform, self }: Runtime, step: Step): void {
   if (clusterNow() > step.since + jobRememberedMs) {
     const why = "after 24 hours, keys forget that its handler has run";
-    const way = "start a new job, with a handler that skips the keys that are done";
+    const way = "start a new job with --force, and a handler that skips the keys that are done";
     throw new LatticeError("failed_precondition", `this job cannot go on: ${why}; ${way}`);
   }
   // The other half of this memory is left to the application, whose calls are refused without it.

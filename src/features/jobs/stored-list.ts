@@ -42,7 +42,7 @@ export async function writeList(
     const writer = new ByteWriter();
     for (const item of list.slice((number - 1) * partLength, number * partLength)) writer.f64(item);
     const part = { caller, number, until, bytes: writer.take() } satisfies Part;
-    await ask(runtime, name, writeOperation, part);
+    await askKey(runtime, name, writeOperation, part);
   }
 }
 
@@ -51,7 +51,7 @@ export async function readList(
   runtime: Runtime,
   name: EntityName,
 ): Promise<readonly number[] | undefined> {
-  return ((await ask(runtime, name, readOperation, null)) as number[] | null) ?? undefined;
+  return ((await askKey(runtime, name, readOperation, null)) as number[] | null) ?? undefined;
 }
 
 /** The list that an entity holds, or `undefined` if none has been written completely. */
@@ -76,31 +76,40 @@ export function numbersOf(part: Uint8Array): number[] {
 }
 
 export function listOperations(runtime: Runtime): Record<string, TurnOperation> {
-  const { registry, values, store, settings } = runtime;
   const write = (draft: Draft, turn: Turn): void => {
-    const { address, input } = turn.request;
-    const { bytes, ...record } = values.decode(input) as unknown as Part;
-    turn.acks = store.writesDisks(address) ? "durable" : majority(settings.replicas);
-    draft.delete();
+    const { bytes, ...record } = runtime.values.decode(turn.request.input) as unknown as Part;
+    writing(runtime, draft, turn);
     const outcome = okOutcome(bytes);
     draft.recordResult({ ...record, path: "", received: 0, settled: 0, digest: 0, outcome });
   };
-  const withMajority = (run: (draft: Draft, turn: Turn) => unknown): TurnOperation =>
-    draftOperation(
-      registry,
-      (draft, turn) => {
-        if (draft.isFork) throw new LatticeError("unavailable", "its partition has no majority");
-        return run(draft, turn);
-      },
-      { isUpkeep: true },
-    );
   return {
-    [writeOperation]: withMajority(write),
-    [readOperation]: withMajority(({ entity }) => listIn(entity) ?? null),
+    [writeOperation]: withMajority(runtime, write),
+    [readOperation]: withMajority(runtime, ({ entity }) => listIn(entity) ?? null),
   };
 }
 
-async function ask(
+/** Prepares a turn to store records: it waits for disks if there are any, and leaves its key deleted. */
+export function writing({ store, settings }: Runtime, draft: Draft, turn: Turn): void {
+  turn.acks = store.writesDisks(turn.request.address) ? "durable" : majority(settings.replicas);
+  draft.delete();
+}
+
+export function withMajority(
+  { registry }: Runtime,
+  run: (draft: Draft, turn: Turn) => unknown,
+): TurnOperation {
+  return draftOperation(
+    registry,
+    (draft, turn) => {
+      if (draft.isFork) throw new LatticeError("unavailable", "its partition has no majority");
+      return run(draft, turn);
+    },
+    { isUpkeep: true },
+  );
+}
+
+/** Calls one of a job's own keys. @throws LatticeError `unavailable` */
+export async function askKey(
   { caller }: Runtime,
   name: EntityName,
   operation: string,
@@ -109,7 +118,7 @@ async function ask(
   try {
     return await caller.change(name, operation, input, { isProtected: false });
   } catch (cause) {
-    // Both operations are safe to repeat, whatever went wrong.
+    // All these operations are safe to repeat, whatever went wrong.
     const message = `the job's list of keys cannot be reached: ${(cause as Error).message}`;
     throw new LatticeError("unavailable", message, { cause });
   }

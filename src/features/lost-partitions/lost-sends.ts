@@ -1,15 +1,18 @@
 /**
  * The sends and events that were pending when a lost partition was saved. Most have arrived since,
- * and their targets may have forgotten them, so delivering them again could run them twice.
+ * and their targets may have forgotten them, so delivering them again could run them twice. That
+ * holds for a loaded target too: it has lost the effect, but the keys that its handler reached have not.
  */
 import { LatticeError } from "../../model/error.ts";
 import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { epochOf } from "../../model/term.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
 import { ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
 import { deliveryWindowMs } from "../../runtime/turns/retention.ts";
+import type { Entity } from "../../state/entity.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import { freedOperation } from "../../state/housekeeping.ts";
@@ -48,12 +51,23 @@ export function arrivalsOf(runtime: Runtime, sends: readonly Send[]): Arrival[] 
   const windowMs = runtime.buggify.deliveryWindowMs ?? deliveryWindowMs;
   return sends.map(([target, caller, number, sentAt]) => {
     const replica = ledReplica(runtime, runtime.partitions.partitionOf(target));
-    const known = replica.glance(target)?.dedupe.lookup(caller, { number, path: "" }, noneSettled);
-    if (known?.type === "hit") return known.outcome.type === "ok" ? "done" : "refused";
-    if (known?.type === "forgotten") return "done";
+    const recorded = recordedArrival(replica.glance(target), caller, number);
+    if (recorded !== undefined) return recorded;
+    // A partition that was itself recovered, as by an earlier attempt, may have lost the record.
+    if (epochOf(replica.history?.at.synced) > 0) return "unknown";
     // A record lasts at least until its send's delivery deadline (rule H9).
     return replica.forgottenBefore < sentAt + windowMs ? "due" : "unknown";
   });
+}
+
+function recordedArrival(
+  target: Entity | undefined,
+  caller: string,
+  number: number,
+): Arrival | undefined {
+  const known = target?.dedupe.lookup(caller, { number, path: "" }, noneSettled);
+  if (known?.type === "hit") return known.outcome.type === "ok" ? "done" : "refused";
+  return known?.type === "forgotten" ? "done" : undefined;
 }
 
 /**
@@ -74,20 +88,18 @@ export async function settleSends(
   // A cluster that goes back to one instant as a whole has nothing to settle.
   if (sources.size === routes.partitionCount && new Set(sources.values()).size === 1) return;
   const sourceOf = (name: EntityName): unknown => sources.get(partitions.partitionOf(name));
-  // A target that is loaded from the same instant has the record if it has the effect.
+  // A built-in key that is loaded from the same instant has the record if it has the effect, and
+  // runs no handler that could have reached other keys.
   const isUndone = (sender: EntityName, call: SendRequest): boolean =>
-    !passedOn.has(call.operation) && sourceOf(targetOf(call)) === sourceOf(sender);
-  const noteRepeated = (call: SendRequest, count: number): void => {
-    if (sourceOf(targetOf(call)) !== undefined && !call.functionName.startsWith("latticework."))
-      settlement.repeated.add(call, count);
-  };
+    call.functionName.startsWith("latticework.") &&
+    !passedOn.has(call.operation) &&
+    sourceOf(targetOf(call)) === sourceOf(sender);
   for await (const entity of staged.entities()) {
     const { name } = entity;
     const entries = entity.outbox.entries.filter(({ operation }) => !repeatable.has(operation));
     if (entries.length === 0 && !hasBacklog(entity)) continue;
     const asked = entries.filter((entry) => !isUndone(name, entry));
-    for (const entry of entries) if (isUndone(name, entry)) noteRepeated(entry, 1);
-    const arrivals = await askTargets(runtime, name, asked, sources);
+    const arrivals = await askTargets(runtime, name, asked, { staged, sources });
     const withFate = (fate: Arrival) => asked.filter((entry) => arrivals.get(entry) === fate);
     const reserve = settlement.roomAt(entity);
     staged.change(name, {}, (draft) => {
@@ -110,8 +122,7 @@ export async function settleSends(
       return isDone;
     });
     for (const [call, count] of callsLeft(staged.find(name)!, runtime)) {
-      if (isDue(call)) noteRepeated(call, count);
-      else settlement.overflow.add(call, count);
+      if (!isDue(call)) settlement.overflow.add(call, count);
       if (walkPacer.mustWait()) await walkPacer.wait("");
     }
   }
@@ -125,15 +136,20 @@ async function askTargets(
   { partitions, routes, requests }: Runtime,
   sender: EntityName,
   entries: readonly OutboxEntry[],
-  sources: Sources,
+  { staged, sources }: { readonly staged: Staged; readonly sources: Sources },
 ): Promise<Map<OutboxEntry, Arrival>> {
   const arrivals = new Map<OutboxEntry, Arrival>();
   const byNode = new Map<string, OutboxEntry[]>();
   for (const entry of entries) {
-    const partition = partitions.partitionOf(targetOf(entry));
+    const target = targetOf(entry);
+    const partition = partitions.partitionOf(target);
     const node = routes.primaryOf(partition);
-    if (sources.has(partition)) arrivals.set(entry, "unknown");
-    else if (byNode.get(node)?.push(entry) === undefined) byNode.set(node, [entry]);
+    if (sources.has(partition)) {
+      // The records of a target in another batch are out of reach.
+      const loaded = staged.has(target) ? staged.find(target) : undefined;
+      const caller = outboxCaller(sender, entry.writer);
+      arrivals.set(entry, recordedArrival(loaded, caller, entry.number) ?? "unknown");
+    } else if (byNode.get(node)?.push(entry) === undefined) byNode.set(node, [entry]);
   }
   for (const all of byNode.values()) {
     for (let at = 0; at < all.length; at += sendsAtOnce) {

@@ -207,10 +207,8 @@ interface Batch {
 
 function addSettlement(outcome: Outcome, settlement: Settlement): void {
   outcome.doubtfulSendCount += settlement.parkedCount;
-  for (const field of ["overflow", "repeated"] as const) {
-    const sum = settlement[field].plus(outcome[field]);
-    if (sum !== undefined) outcome[field] = sum;
-  }
+  const overflow = settlement.overflow.plus(outcome.overflow);
+  if (overflow !== undefined) outcome.overflow = overflow;
 }
 
 function blank(): Outcome {

@@ -20,11 +20,6 @@ export class Settlement {
   parkedCount = 0;
   /** The calls that may have arrived, and are delivered for lack of room. */
   readonly overflow = new Tally();
-  /**
-   * The calls that are delivered to loaded keys. Nothing tells whether their handlers ran after the
-   * instant, or what they did to keys that have survived.
-   */
-  readonly repeated = new Tally();
 
   /** Returns the function that hands out the room among a key's failed sends. */
   roomAt(entity: Entity | undefined): Reserve {

@@ -1,6 +1,7 @@
 /**
  * Handles memory pressure. When a node that owns a partition is low on memory, new keys are
- * refused, tables stop growing, and the keys of functions with `cache` are evicted.
+ * refused, tables stop growing, the keys of functions with `cache` are evicted, and idempotency keys
+ * are remembered for a shorter time.
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -11,6 +12,13 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Entity } from "../../state/entity.ts";
 import { Backlog } from "./backlog.ts";
 import { Caches } from "./caches.ts";
+import { IdempotencyKeys, type ShortenedKeys } from "./idempotency-keys.ts";
+
+declare module "../../runtime/hooks.ts" {
+  interface FeatureReports {
+    shortenedKeys(): ShortenedKeys;
+  }
+}
 
 /**
  * The retry delay for a call refused for lack of memory. It is long, because memory is freed
@@ -23,6 +31,7 @@ const backlogRetryMs = 500;
 export const memoryFeature = (runtime: Runtime) => {
   const backlog = new Backlog(runtime);
   const caches = new Caches(runtime);
+  const idempotencyKeys = new IdempotencyKeys(runtime);
   return {
     caches,
     admit: (turn, entity) =>
@@ -30,6 +39,7 @@ export const memoryFeature = (runtime: Runtime) => {
     beforeCommit: (turn) => {
       if (turn.draft!.writesRows) checkRoomForRows(turn, runtime);
       if (turn.draft!.hasOutput && mayWait(turn) && backlog.isTooLarge) throw tooManyPending(turn);
+      if (hasIdempotencyKey(turn)) idempotencyKeys.beforeCommit(turn);
     },
     ifUsed: {
       by: ({ settings }) => settings.cache,
@@ -39,12 +49,17 @@ export const memoryFeature = (runtime: Runtime) => {
       },
     },
     onPartition: (partition, leads) => {
-      if (!leads) caches.partitionEnded(partition);
+      if (leads) return;
+      caches.partitionEnded(partition);
+      idempotencyKeys.partitionEnded(partition);
     },
     onNode: (event) => {
-      if (event.type === "memory-short") caches.makeRoom(event.node, event.share);
-      else if (event.type === "memory-ample") caches.hasRoom();
+      if (event.type === "memory-short") {
+        caches.makeRoom(event.node, event.share);
+        idempotencyKeys.makeRoom();
+      } else if (event.type === "memory-ample") caches.hasRoom();
     },
+    reports: { shortenedKeys: () => idempotencyKeys.shortened },
     counters: () => ({ evicted: caches.evictedCount }),
     metrics: () => [
       {
@@ -55,6 +70,11 @@ export const memoryFeature = (runtime: Runtime) => {
     ],
   } satisfies Hooks & { caches: Caches };
 };
+
+/** The other keys of a transaction record no result. */
+function hasIdempotencyKey(turn: Turn): boolean {
+  return turn.request.metadata.number === 0 && turn.isProtected && turn.draft!.hasResult;
+}
 
 function refusalOfNewKey(turn: Turn, entity: Entity, { memory }: Runtime): Admission | undefined {
   const { operation, request } = turn;

@@ -23,7 +23,7 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { FailedTasks } from "./failed-tasks.ts";
-import { changeableFailedTasks, retire, retry, supersede } from "./retry.ts";
+import { changeableFailedTasks, forceStuck, retire, retry, supersede } from "./retry.ts";
 import {
   checkName,
   decoded,
@@ -187,6 +187,8 @@ function retryTask(runtime: Runtime, turn: Turn, id: string, options: unknown): 
   checkName(id, "the id of a task");
   if (!isRecord(options)) throw tooManyArguments("ctx.retryTask", "pass id, { force }");
   checkKnownNames("ctx.retryTask", "option", Object.keys(options), ["force"]);
+  const force = options["force"] === true;
+  if (force && underWay(turn.draft!, id).some((task) => forceStuck(turn, task))) return true;
   const failed = changeableFailedTasks(turn);
   const task = failed.withId(id);
   if (task === undefined) return false;
@@ -194,7 +196,7 @@ function retryTask(runtime: Runtime, turn: Turn, id: string, options: unknown): 
   const { retryCount, failedAt } = task;
   const delayMs = retryCount > 0 ? equalJitterMs(retryBackOff, retryCount - 1, platform.random) : 0;
   const resolution = retry(runtime, turn.draft!, task, {
-    force: options["force"] === true,
+    force,
     now: clusterNow(),
     reservedBytes,
     notBefore: Math.min(failedAt, clusterNow()) + Math.floor(delayMs),

@@ -2,6 +2,7 @@
  * The requests between the node that runs a task and the primary of its key. All are safe to
  * repeat.
  */
+import type { TaskError } from "../../definition/task-view.ts";
 import type { EntityName, NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
@@ -31,6 +32,10 @@ export interface Report extends RunName {
 export type Change =
   | { readonly type: "step"; readonly name: string; readonly record: StepRecord }
   | { readonly type: "event"; readonly name: string; readonly data: Uint8Array }
+  /** Names the records that a forced retry has not reached. */
+  | { readonly type: "excuse"; readonly names: readonly string[] }
+  /** Gives up the claim, because the code has skipped a record. The task waits for other code. */
+  | { readonly type: "stop"; readonly error: TaskError }
   /** Suspends the task. Like `end`, this gives up the current run's exclusive claim on the task. */
   | { readonly type: "suspend"; readonly wake: Wake }
   | { readonly type: "end"; readonly outcome: Outcome };
@@ -43,6 +48,7 @@ export interface HandlerCall extends RunName {
   readonly handler: string;
   readonly input: Uint8Array;
   readonly principal: string;
+  readonly isAlone: boolean;
   /** The order to record with the outcome, if the run knows it already. */
   readonly order?: number;
 }

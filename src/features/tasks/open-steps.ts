@@ -15,6 +15,8 @@ interface Entry {
   /** The value of `#clock` when the code asked for it. */
   readonly askedAt: number;
   readonly kind: "work" | "wait";
+  /** Whether it was asked for outside any step or parallel branch. */
+  readonly isAlone: boolean;
   /** The value of `#clock` when its body or handler began, or `Infinity`. */
   begunAt: number;
   isRaced: boolean;
@@ -25,7 +27,11 @@ interface Entry {
 }
 
 export class OpenSteps {
+  /** How many bodies of steps have not returned. One that has timed out may still ask for steps. */
+  bodyCount = 0;
   readonly #open = new Map<string, Entry>();
+  /** The open entries that may belong to another branch: all but the waits that began alone. */
+  readonly #branches = new Set<string>();
   /** The first entry that got each callback. `race` and `any` give all their members the same. */
   readonly #byCallback = new WeakMap<object, Entry>();
   /** The callbacks of the races that a sleep or wait has ended. */
@@ -70,10 +76,13 @@ export class OpenSteps {
   }
 
   open(name: string, kind: "work" | "wait", promise: StepPromise): void {
+    const isAlone = this.bodyCount === 0 && !this.#hasBranch();
+    if (kind === "work" || !isAlone) this.#branches.add(name);
     const entry: Entry = {
       promise,
       askedAt: this.#clock++,
       kind,
+      isAlone,
       begunAt: Infinity,
       isRaced: false,
       race: undefined,
@@ -82,6 +91,18 @@ export class OpenSteps {
     };
     this.#open.set(name, entry);
     promise.onCombined = (callback) => this.#combine(entry, callback);
+  }
+
+  #hasBranch(): boolean {
+    for (const name of this.#branches) {
+      if (!this.hasLostRace(name)) return true;
+      this.#branches.delete(name);
+    }
+    return false;
+  }
+
+  isAlone(name: string): boolean {
+    return this.#open.get(name)?.isAlone === true;
   }
 
   noteBegun(name: string): void {
@@ -101,6 +122,7 @@ export class OpenSteps {
     if (entry.leftover === "lost" && !this.hasLostRace(name)) this.#doubtStepsAround(entry);
     if (entry.race && entry.leftover !== "lost") this.#endedRaces.add(entry.race);
     this.#open.delete(name);
+    this.#branches.delete(name);
     entry.hasEnded = true;
     if (entry.kind === "wait" && entry.race) this.#timedOut.add(entry.race);
     this.#lastOutcomeAt = this.#clock;

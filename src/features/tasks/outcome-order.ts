@@ -55,6 +55,11 @@ export class OutcomeOrder {
     this.#lastReplayedOrder = this.#lastOrder;
   }
 
+  /** Whether outcomes wait to be handed over. */
+  get isBusy(): boolean {
+    return this.#queue.first !== undefined;
+  }
+
   /**
    * Resolves when the task's code may see `outcome`. A new outcome is recorded at that moment, so
    * that it shares a commit with whatever the code begins next.

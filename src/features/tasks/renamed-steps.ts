@@ -1,21 +1,73 @@
-/** Finds the signs that new code has renamed a step or wait of a task that is under way. */
-import { isOutcome, type StepRecord } from "./stored-task.ts";
-
 /**
- * Returns the recorded names that a replay has not asked for, if it has left the recorded path: it
- * has not reached an open record, or has asked for a new name before a recorded one. Unused outcomes
- * alone mean nothing, because a replay also skips the steps inside a finished step.
- * @param asked the names that the replay has asked for, in order
+ * Finds out whether new code has left the path that a task has recorded. A renamed step would run
+ * again, so no new step begins until the replay has reached every older record.
+ *
+ * Only the records that began alone count (`OpenSteps`). A replay rightly passes over the steps
+ * inside a finished step, and they cannot be told from those of a parallel branch.
  */
-export function abandonedNames(
-  records: ReadonlyMap<string, StepRecord>,
-  asked: readonly string[],
-): string[] {
-  const used = new Set(asked);
-  const unused = [...records.keys()].filter((name) => !used.has(name));
-  const replayed = asked.slice(0, records.size - unused.length);
-  const hasDiverged =
-    replayed.some((name) => !records.has(name)) ||
-    unused.some((name) => !isOutcome(records.get(name)));
-  return hasDiverged ? unused : [];
+import type { Scheduler } from "../../runtime/scheduler/scheduler.ts";
+import type { Excused, Start, StepRecord } from "./stored-task.ts";
+
+/** A replay that reaches no record for this long has come to rest. */
+const restMs = 1_000;
+
+export class UnreachedRecords {
+  readonly #unreached = new Map<string, StepRecord>();
+  /** The time by which all steps that the replay has reached had ended. */
+  #stepsEndedAt: number;
+  #onAllReached: (() => void) | undefined;
+
+  constructor(start: Start, records: ReadonlyMap<string, StepRecord>, excused: Excused = []) {
+    const names = new Set(excused === "all" ? [] : excused);
+    for (const [name, record] of records)
+      if (record.isAlone !== false && !names.has(name)) this.#unreached.set(name, record);
+    // A retry removes the record of a failed step, and leaves those of the steps inside it.
+    this.#stepsEndedAt = start.retryCount === undefined ? -Infinity : Infinity;
+  }
+
+  get isEmpty(): boolean {
+    return this.#unreached.size === 0;
+  }
+
+  get names(): string[] {
+    return [...this.#unreached.keys()];
+  }
+
+  noteReached(name: string, { kind, endedAt = Infinity }: StepRecord): void {
+    if (kind === "step") this.#stepsEndedAt = Math.max(this.#stepsEndedAt, endedAt);
+    if (this.#unreached.delete(name) && this.isEmpty) this.#onAllReached?.();
+  }
+
+  /**
+   * Waits until the replay has reached all records or has come to rest, and names the oldest one
+   * that it has skipped, if any.
+   * @param isReplaying whether recorded outcomes are still on their way to the code
+   */
+  async findSkipped(scheduler: Scheduler, isReplaying: () => boolean): Promise<string | undefined> {
+    for (let count = Infinity; this.#oldest() !== undefined;) {
+      if (count === this.#unreached.size && !isReplaying()) return this.#oldest();
+      count = this.#unreached.size;
+      await new Promise<void>((resolve) => {
+        const timer = scheduler.after(restMs, resolve);
+        this.#onAllReached = () => {
+          timer.cancel();
+          resolve();
+        };
+      });
+    }
+    this.#unreached.clear();
+    return undefined;
+  }
+
+  /** Up to version 0.8.0, records do not say whether they began alone, so their times must tell. */
+  #oldest(): string | undefined {
+    let oldest: { readonly name: string; readonly place: number } | undefined;
+    for (const [name, record] of this.#unreached) {
+      const { isAlone, startedAt = -Infinity } = record;
+      if (isAlone === undefined && startedAt <= this.#stepsEndedAt) continue;
+      const place = ("order" in record ? record.order : undefined) ?? Infinity;
+      if (oldest === undefined || place < oldest.place) oldest = { name, place };
+    }
+    return oldest?.name;
+  }
 }

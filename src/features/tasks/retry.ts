@@ -34,6 +34,8 @@ import {
 export const retryTaskOperation = "(retry-task)";
 /** The operation that retries a failed task in spite of its warning. */
 export const forceRetryTaskOperation = "(force-retry-task)";
+/** The operation that lets a stuck task skip records. It takes the token, and returns a `Resolution`. */
+export const forceStuckTaskOperation = "(force-stuck-task)";
 /** The operation that deletes a failed task. It takes the token, and returns a `Resolution`. */
 export const discardTaskOperation = "(discard-task)";
 
@@ -63,7 +65,25 @@ export function failedTaskOperations(runtime: Runtime): Record<string, TurnOpera
       new FailedTasks(draft.failedTaskRecords).remove(task);
       return "done";
     }),
+    [forceStuckTaskOperation]: intervention(
+      draftOperation(runtime.registry, (draft, turn): Resolution => {
+        const task = StoredTask.find(draft.taskRecords, decoded(turn.request.input) as string);
+        return task !== undefined && forceStuck(turn, task) ? "done" : "gone";
+      }),
+    ),
   };
+}
+
+/**
+ * Lets a task go on that is stuck because its code has skipped a record. Returns whether it was.
+ * @throws LatticeError `unavailable` without a majority
+ */
+export function forceStuck(turn: Turn, task: StoredTask): boolean {
+  if (task.obstacle?.hasSkipped !== true) return false;
+  checkMajority(turn);
+  task.set("obstacle", undefined);
+  task.set("excused", "all");
+  return true;
 }
 
 /**
@@ -71,8 +91,12 @@ export function failedTaskOperations(runtime: Runtime): Record<string, TurnOpera
  * @throws LatticeError `unavailable` without a majority, or both sides of a split could retry a task
  */
 export function changeableFailedTasks(turn: Turn): FailedTasks {
-  const draft = turn.draft!;
-  if (!draft.isFork) return new FailedTasks(draft.failedTaskRecords);
+  checkMajority(turn);
+  return new FailedTasks(turn.draft!.failedTaskRecords);
+}
+
+function checkMajority(turn: Turn): void {
+  if (!turn.draft!.isFork) return;
   const message = `${turn.name}: retrying or discarding a task needs a majority of the key's copies`;
   throw turn.passOnRefusedWrite(new LatticeError("unavailable", message));
 }
@@ -237,6 +261,7 @@ function resume(task: StoredTask, failed: FailedTask, { force, now }: RetryOptio
   postponeWaits(task, Math.max(0, Math.floor(now) - failed.failedAt));
   for (const entry of ["end", "cancel", "wake", "full", "obstacle", "superseded"] as const)
     task.set(entry, undefined);
+  if (force) task.set("excused", "all");
   task.set("start", {
     ...task.start,
     retryCount: failed.retryCount + 1,
@@ -263,6 +288,7 @@ export function endOrRewind(task: StoredTask, outcome: Outcome): void {
   if (suspects === undefined || task.start.isForced !== true || !isStalled(task))
     return task.end(outcome);
   resetSteps(task, new Set(suspects));
+  task.set("excused", "all");
   task.set("start", { ...task.start, outcomeCount: null });
   task.set("claim", undefined);
 }

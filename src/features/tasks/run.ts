@@ -83,7 +83,7 @@ export class Run {
    */
   #isUrged = false;
   #isLeaving = false;
-  /** Ends a task that has failed, and waits only for its running steps. */
+  /** Closes a run that cannot go on, and waits only for its running steps. */
   #ending: Job | undefined;
   /** The cluster time since which the run has done nothing but wait, if it is idle. */
   #idleSince: number | undefined;
@@ -242,10 +242,11 @@ export class Run {
     this.#close({ type: "end", outcome });
   }
 
-  /** Ends the task when its running steps and calls are recorded, or after `graceMs`. */
-  endAfterSteps(outcomeOf: () => Outcome, graceMs: number): void {
+  /** Sends the run's last change when its running steps and calls are recorded, or after `graceMs`. */
+  closeAfterSteps(lastOf: () => Change, graceMs: number): void {
     const { scheduler, clusterNow } = this.#runtime;
-    this.#ending = newJob(() => this.end(outcomeOf()));
+    if (this.#ending) scheduler.cancel(this.#ending);
+    this.#ending = newJob(() => this.#close(lastOf()));
     scheduler.at(clusterNow() + graceMs, this.#ending);
     this.leave();
   }

@@ -84,6 +84,7 @@ export class Runs {
     const code = codeOf(registered, start.name);
     if (code === undefined) throw new LatticeError("unavailable", "the code has been replaced");
     const [records, notes] = [task.list("step"), task.notes([...task.list("note").keys()])];
+    const excused = task.get("excused");
     const port: TaskPort = {
       takePlace: (limits, isRetry) => this.#places.take(limits, name.entity, isRetry),
       takePlaceIn: (group) => this.#places.takeIn(group, name.entity),
@@ -100,7 +101,7 @@ export class Runs {
       // Suspending resets the count of lost claims, so a task that waits is not blamed for crashes.
       if (isOftenLost) run.evict();
       registered.userCode.watch({ ...taskSite(name.entity, start.name), lifetime: run }, () =>
-        execute(this.#runtime, run, { registered, code, start, records }, port),
+        execute(this.#runtime, run, { registered, code, start, records, excused }, port),
       );
     };
   }

@@ -1,4 +1,4 @@
-/** Adds to the records of steps what a task's timeline shows. Replays ignore these fields. */
+/** Adds to the records of steps their times and attempts, which a task's timeline shows. */
 import { isOutcome, type History, type StepRecord } from "./stored-task.ts";
 
 const kinds = { running: "step", retrying: "step", sleeping: "sleep", waiting: "wait" } as const;
@@ -16,12 +16,13 @@ export function withHistory(
   const startedAt = before?.startedAt ?? at;
   if (!isOutcome(record)) return { kind: kinds[record.state], startedAt, ...record };
   if (before === undefined || isOutcome(before)) return record;
-  const { kind = kinds[before.state], attempt, error } = before;
+  const { kind = kinds[before.state], attempt, error, isAlone } = before;
   const history: History = {
     kind,
     startedAt,
     endedAt: at,
     ...(attempt !== undefined && { attempt }),
+    ...(isAlone !== undefined && { isAlone }),
     ...(record.state === "done" &&
       error && { lastError: { code: error.code, message: error.message } }),
   };

@@ -25,11 +25,6 @@ export class StepNames {
   readonly #firstAttempts = new Map<string, number>();
   #useCount = 0;
 
-  /** The names in the order of their first use. */
-  get all(): string[] {
-    return [...this.#uses.keys()];
-  }
-
   has(name: string): boolean {
     return this.#uses.has(name);
   }

@@ -26,7 +26,7 @@ import { callOperation, requestTimeoutMs } from "./messages.ts";
 import { FailureTrace, skipWarning } from "./failure-trace.ts";
 import { OpenSteps } from "./open-steps.ts";
 import { OutcomeOrder } from "./outcome-order.ts";
-import { abandonedNames } from "./renamed-steps.ts";
+import { UnreachedRecords } from "./renamed-steps.ts";
 import type { Run } from "./run.ts";
 import { buffersIn, withBuffers } from "./step-buffers.ts";
 import { causeOf, errorOf, labeledError, stepError } from "./step-errors.ts";
@@ -41,6 +41,7 @@ import {
   forgottenMax,
   isHalfDone,
   isOutcome,
+  type Excused,
   type Failure,
   type OpenStep,
   type Outcome,
@@ -60,6 +61,7 @@ export interface Replay {
   readonly code: Tasks[string];
   readonly start: Start;
   readonly records: ReadonlyMap<string, StepRecord>;
+  readonly excused: Excused | undefined;
 }
 
 const awaitCure = "await every step, and use Promise.all(list.map(...)) instead of forEach";
@@ -101,7 +103,9 @@ class Execution {
   #pause: Promise<void> | undefined;
   /** The check of a retry, which all new steps share so that they begin in order. */
   #skipCheck: Promise<void> | undefined;
-  #hasCheckedRecords = false;
+  readonly #unreached: UnreachedRecords;
+  /** The check for renamed steps, which new steps share likewise. */
+  #pathCheck: Promise<void> | undefined;
 
   constructor(runtime: Runtime, run: Run, replay: Replay, port: TaskPort) {
     this.#runtime = runtime;
@@ -110,6 +114,7 @@ class Execution {
     this.#port = port;
     const isReplay = replay.records.size > 0;
     this.#trace = new FailureTrace(replay.start, replay.records);
+    this.#unreached = new UnreachedRecords(replay.start, replay.records, replay.excused);
     this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
     this.#steps = new OpenSteps(replay.start.forgotten);
     this.#unhandled = new UnhandledErrors(runtime);
@@ -120,7 +125,7 @@ class Execution {
       else void this.#unhandled.alone(deliver);
     });
     run.onOver = () => this.#unhandled.stop();
-    run.onIdle = () => this.#warnOfUnusedRecords();
+    if (replay.excused === "all") run.onIdle = () => this.#excuseUnreached();
   }
 
   async toEnd(): Promise<void> {
@@ -139,7 +144,6 @@ class Execution {
       const { unfinished } = this.#steps;
       if (this.#owed.size > 0 || this.#unhandled.isWatching)
         await this.#run.active(() => this.#failIfUnhandled());
-      this.#warnOfUnusedRecords();
       if (this.#hasFailed) return;
       if (unfinished.length > 0) {
         const message = `a task has returned before its steps: unless they lost a race, ${awaitCure}`;
@@ -223,15 +227,10 @@ class Execution {
     }
   }
 
-  /** Reports the records that a replay has not asked for by the time it first waits or returns. */
-  #warnOfUnusedRecords(): void {
-    if (this.#hasCheckedRecords || this.#replay.records.size === 0) return;
-    this.#hasCheckedRecords = true;
-    const unused = abandonedNames(this.#replay.records, this.#names.all);
-    if (unused.length === 0) return;
-    const message =
-      "a task has records that its code has not asked for: a renamed step runs again, and a renamed wait misses its notification";
-    this.#log.warn(message, { step: unused[0], count: unused.length });
+  /** Limits a forced retry to the records that it has skipped, so that a later rename is noticed. */
+  #excuseUnreached(): void {
+    this.#run.onIdle = undefined;
+    this.#run.add({ type: "excuse", names: this.#unreached.names });
   }
 
   #warnOfLateUse(step: string | undefined): void {
@@ -320,6 +319,7 @@ class Execution {
     const begin = async (): Promise<Outcome> => {
       this.#steps.open(name, kind, promise);
       const record = this.#replay.records.get(name);
+      if (record !== undefined) this.#unreached.noteReached(name, record);
       const isOuterWork = kind === "work" && this.#run.attempts.size === 0;
       if (this.#pause && kind === "work" && record === undefined) {
         await this.#pause;
@@ -328,6 +328,8 @@ class Execution {
       this.#trace.noteAsked(name, isOuterWork);
       if (!isOutcome(record) && (this.#trace.isBehind || this.#skipCheck))
         await (this.#skipCheck ??= this.#checkForSkips());
+      if (record === undefined && this.#mustCheckPath)
+        await (this.#pathCheck ??= this.#checkPath(name));
       const outcome = isOutcome(record) ? record : await perform(record);
       await this.#order.admit(name, outcome);
       return outcome;
@@ -393,6 +395,25 @@ class Execution {
     if (skipped === undefined) return;
     const message = `${skipWarning(skipped)}, so it needs force`;
     throw new LatticeError("failed_precondition", message);
+  }
+
+  get #mustCheckPath(): boolean {
+    if (this.#pathCheck !== undefined) return true;
+    return !this.#unreached.isEmpty && this.#replay.excused !== "all";
+  }
+
+  /** Stops the task as stuck if its code would begin the step `name` without reaching an older record. */
+  async #checkPath(name: string): Promise<void> {
+    const skipped = await this.#run.active(() =>
+      this.#unreached.findSkipped(this.#runtime.scheduler, () => this.#order.isBusy),
+    );
+    if (skipped === undefined) return;
+    const why = `it is new, and the code has not reached the recorded step ${quote(skipped)}`;
+    const way = "if that was renamed, roll back; otherwise retry the task with force";
+    const message = `${this.#label(name)}: ${why}: ${way}`;
+    const error = { code: "failed_precondition", message } as const;
+    if (!this.#hasFailed) this.#run.closeAfterSteps(() => ({ type: "stop", error }), graceMs);
+    return never();
   }
 
   async #take(name: string, begin: () => Promise<Outcome>): Promise<Outcome> {
@@ -461,8 +482,14 @@ class Execution {
       const timer =
         timeoutMs === undefined ? undefined : this.#runtime.scheduler.after(timeoutMs, expire);
       run.attempts.add(abort);
-      const start = async (): Promise<unknown> =>
-        await this.#invoke(name, body, this.#stepOf(name, attempt, abort));
+      const start = async (): Promise<unknown> => {
+        this.#steps.bodyCount += 1;
+        try {
+          return await this.#invoke(name, body, this.#stepOf(name, attempt, abort));
+        } finally {
+          this.#steps.bodyCount -= 1;
+        }
+      };
       this.#steps.noteBegun(name);
       this.#meter.count("calls");
       this.#meter
@@ -606,7 +633,8 @@ class Execution {
       throw misuse(`there is no handler or query ${quote(handler)}${similar}; ${callForms}`);
     }
     const { principal } = this.#replay.start;
-    const call = { name, handler, principal, input: encoded(given, "input"), ...run.name };
+    const [input, isAlone] = [encoded(given, "input"), this.#steps.isAlone(name)];
+    const call = { name, handler, principal, input, isAlone, ...run.name };
     if (run.isLeaving) return never();
     return run.active(async () => {
       // The handler may act outside the cluster before it commits, so no replay may differ up to here.
@@ -620,7 +648,9 @@ class Execution {
 
   /** Records the progress of an open step. Outcomes are left to `OutcomeOrder`. */
   #record<R extends StepRecord>(name: string, record: R): R {
-    if (!isOutcome(record)) this.#run.add({ type: "step", name, record });
+    if (isOutcome(record)) return record;
+    const isAlone = this.#steps.isAlone(name);
+    this.#run.add({ type: "step", name, record: { isAlone, ...record } });
     return record;
   }
 
@@ -642,11 +672,12 @@ class Execution {
     const original = thrown instanceof LatticeError ? thrown.cause : thrown;
     const cause = original !== undefined && { cause: causeOf(original) };
     const failureOf = this.#trace.conclude(thrown, isRefusal);
-    this.#run.endAfterSteps(() => {
+    this.#run.closeAfterSteps(() => {
       const failure = failureOf();
       // A retry would fail again with the failures that nothing has handled.
       const steps = [...new Set([...failure.steps, ...this.#unhandled.failedSteps])];
-      return { state: "failed", error, ...cause, failure: { ...failure, steps } };
+      const outcome: Outcome = { state: "failed", error, ...cause, failure: { ...failure, steps } };
+      return { type: "end", outcome };
     }, graceMs);
   }
 

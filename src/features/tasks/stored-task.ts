@@ -6,6 +6,7 @@
  *     claim, wake, end, output      the task's status, written only by primaries
  *     full                          whether it may use the reserve, written only by primaries
  *     obstacle                      why the task cannot go on, written only by primaries
+ *     excused                       the records that replays may skip, written only by primaries
  *     step:<name>                   a step, sleep, wait or call, written only by primaries
  *
  * Requests have names of their own, so merging changes that were made without a majority never
@@ -76,7 +77,7 @@ export interface Wake {
   readonly awaited: readonly string[];
 }
 
-/** What a timeline shows of a step, with times by the cluster's clock. Since format 10. */
+/** How a step came about, with times by the cluster's clock. Since format 10. */
 export interface History {
   readonly kind?: "step" | "sleep" | "wait" | "call";
   readonly startedAt?: number;
@@ -85,7 +86,15 @@ export interface History {
   readonly attempt?: number;
   /** The error of the last failed attempt of a step that then succeeded. */
   readonly lastError?: TaskError;
+  /** Whether it began outside any step or parallel branch, so that every replay reaches it. */
+  readonly isAlone?: boolean;
 }
+
+/**
+ * The records that a forced retry lets replays skip (`renamed-steps.ts`). That is all of them until
+ * the retry first waits, and then those that it has not reached.
+ */
+export type Excused = "all" | readonly string[];
 
 /** An error as a task's records hold it (`step-errors.ts`), with data that may be encoded. */
 export type RecordedError = TaskError & { readonly encodedData?: Uint8Array };
@@ -161,6 +170,8 @@ interface Obstacle {
   readonly call?: string;
   /** Whether it is `onEnd` that cannot run. */
   readonly isOfEnd: boolean;
+  /** Set if the code has skipped a record, and would have begun a new step. */
+  readonly hasSkipped?: true;
 }
 
 /** What a `task.call` keeps of its failures when a retry removes their records. */
@@ -180,6 +191,7 @@ interface Entries {
   wake: Wake;
   end: Outcome;
   obstacle: Obstacle;
+  excused: Excused;
   /**
    * The timestamp of the task's first event. Events from then on are retained while the task
    * exists.

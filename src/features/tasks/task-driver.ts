@@ -68,10 +68,11 @@ class EntityWithTasks implements Job {
   }
 }
 
-/** A handler that a task has called and that this node's code lacks. */
-interface MissingCall {
-  readonly handler: string;
-  /** Whether a replay has called a missing handler too, so that only new code can help. */
+/** What a run has found missing in this node's code: a handler that it calls, or a recorded step. */
+interface Missing {
+  /** Such as "the handler order.book". */
+  readonly lacks: string;
+  /** Whether a replay has missed something too, so that only new code can help. */
   readonly isRepeated: boolean;
 }
 
@@ -80,8 +81,8 @@ export class TaskDriver {
   readonly #turns: TaskTurns;
   readonly #runs: Runs;
   readonly #troubles: TaskTroubles;
-  /** The calls of missing handlers since the code last changed, by entity and task token. */
-  readonly #missingCalls = new Map<EntityWithTasks, Map<string, MissingCall>>();
+  /** What runs have missed since the code last changed, by entity and task token. */
+  readonly #missed = new Map<EntityWithTasks, Map<string, Missing>>();
   readonly #led = new Map<EntityName, EntityWithTasks>();
   readonly #byPartition = new LedKeys<EntityWithTasks>();
   readonly #claims: ClaimWatch<EntityWithTasks>;
@@ -178,13 +179,13 @@ export class TaskDriver {
   whyStuck(entity: EntityName, task: StoredTask): TaskError | undefined {
     const led = this.#led.get(entity);
     const lacks = led && this.#missingCode(led, task);
-    if (lacks !== undefined) return missingCodeError(lacks);
+    if (lacks !== undefined) return errorOfMissing(task, lacks);
     return stuckReason(task) === undefined ? undefined : task.obstacle?.error;
   }
 
   /**
    * Checks all tasks against new code at once, because `deploy` reports how many lack theirs. Those
-   * that have called a missing handler try again. Returns the entities that may be affected. A packed
+   * whose runs have missed something try again. Returns the entities that may be affected. A packed
    * one is affected only if it lacks code, before or after.
    */
   codeReplaced(): EntityName[] {
@@ -198,7 +199,7 @@ export class TaskDriver {
       this.#lookSoon(led);
       affected.push(led.name);
     }
-    this.#missingCalls.clear();
+    this.#missed.clear();
     return affected;
   }
 
@@ -217,16 +218,19 @@ export class TaskDriver {
 
   /** Records a run's report. If that leaves nothing to do for the task, the same commit removes it. */
   report(report: Report): Promise<Notes | null> {
-    return this.#turns.report(report, this.#retireAtOnce);
+    return this.#turns.report(report, this.#afterRun);
   }
 
-  readonly #retireAtOnce = (task: StoredTask, draft: Draft): void => {
+  readonly #afterRun = (task: StoredTask, draft: Draft): void => {
     const led = this.#led.get(draft.entity.name);
-    if (led === undefined || !mayRetireAtOnce(task)) return;
+    if (led === undefined) return;
+    // The names of steps may hold data, which not every reader of the status may see.
+    if (task.obstacle?.hasSkipped === true) this.#noteMissed(led, task, stepOf(led, task));
+    if (!mayRetireAtOnce(task)) return;
     this.#runtime.buggify.onUnstoredEnd?.(task.token, endOf(task));
     retire(this.#runtime, draft, task);
     (led.retired ??= new Set()).add(task.token);
-    this.#missingCalls.get(led)?.delete(task.token);
+    this.#missed.get(led)?.delete(task.token);
   };
 
   /**
@@ -269,13 +273,17 @@ export class TaskDriver {
       const lacks = `the handler ${splitEntityName(entity).functionName}.${handler}`;
       noteObstacle(task, missingCodeError(lacks), name);
       if (isInStep) return false;
-      const calls = this.#missingCalls.get(led) ?? new Map<string, MissingCall>();
-      this.#missingCalls.set(led, calls.set(token, { handler, isRepeated: calls.has(token) }));
+      this.#noteMissed(led, task, lacks);
       task.set("claim", undefined);
       return true;
     });
     if (!isReleased) throw new LatticeError("unavailable", `${handler} has not run`);
     return null;
+  }
+
+  #noteMissed(led: EntityWithTasks, { token }: StoredTask, lacks: string): void {
+    const missed = this.#missed.get(led) ?? new Map<string, Missing>();
+    this.#missed.set(led, missed.set(token, { lacks, isRepeated: missed.has(token) }));
   }
 
   #entityOf(name: EntityName): Entity | undefined {
@@ -301,7 +309,7 @@ export class TaskDriver {
     this.#runtime.scheduler.cancel(led);
     this.#packed.delete(led);
     this.#led.delete(led.name);
-    this.#missingCalls.delete(led);
+    this.#missed.delete(led);
     this.#troubles.setMissing(led.name, []);
     this.#troubles.setFailing(led.name, []);
     this.#claims.forget(led);
@@ -412,8 +420,9 @@ export class TaskDriver {
     }
     const lacks = this.#missingTask(led, name);
     if (lacks !== undefined) return lacks;
-    const call = this.#missingCalls.get(led)?.get(task.token);
-    return call?.isRepeated === true ? `the handler ${functionName}.${call.handler}` : undefined;
+    const missed = this.#missed.get(led)?.get(task.token);
+    // A forced retry removes the obstacle.
+    return missed?.isRepeated === true && task.obstacle !== undefined ? missed.lacks : undefined;
   }
 
   #missingTask(led: EntityWithTasks, name: string): string | undefined {
@@ -431,7 +440,7 @@ export class TaskDriver {
     const fields = { entity: led.name, task: task.start.name, lacks };
     if (!led.hasWarned) this.#runtime.platform.logger.warn(message, fields);
     led.hasWarned = true;
-    const error = missingCodeError(lacks);
+    const error = errorOfMissing(task, lacks);
     const { token } = task;
     if (task.obstacle?.error.message !== error.message)
       this.#act(led, token, () => this.#noteObstacle(led, token, error));
@@ -517,7 +526,7 @@ export class TaskDriver {
   async #end(led: EntityWithTasks, task: StoredTask): Promise<void> {
     const end = task.get("end");
     const failure = await this.#runOnEndAndRemove(led, task);
-    this.#missingCalls.get(led)?.delete(task.token);
+    this.#missed.get(led)?.delete(task.token);
     const error = end?.state === "failed" ? end.error : failure?.error;
     if (error !== undefined) this.#troubles.failed(led.name, task.start.name, error);
   }
@@ -557,4 +566,13 @@ export class TaskDriver {
       else if (task.isEnding) retire(this.#runtime, draft, task, ofOnEnd);
     });
   }
+}
+
+function stepOf({ name }: EntityWithTasks, { start }: StoredTask): string {
+  return `a recorded step of the task ${splitEntityName(name).functionName}.${start.name}`;
+}
+
+/** The error of a task that waits for code. That of a skipped record names the steps. */
+function errorOfMissing({ obstacle }: StoredTask, lacks: string): TaskError {
+  return obstacle?.hasSkipped === true ? obstacle.error : missingCodeError(lacks);
 }

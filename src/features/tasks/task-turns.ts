@@ -115,13 +115,13 @@ export class TaskTurns {
     return result as T;
   }
 
-  /** @param onEnded runs in the report's turn, if the report has ended its task */
-  report(report: Report, onEnded: (task: StoredTask, draft: Draft) => void): Promise<Notes | null> {
+  /** @param onLast runs in the report's turn, if the report has ended its run */
+  report(report: Report, onLast: (task: StoredTask, draft: Draft) => void): Promise<Notes | null> {
     return this.change(report.entity, report.token, (task, draft) => {
       if (task?.isClaimedBy(report.claim) !== true) return null;
       if (acceptOnce(task, report)) record(task, draft, report, this.#runtime);
       if (task.isClaimedBy(report.claim)) return task.notes(report.awaited);
-      if (task.isEnding) onEnded(task, draft);
+      onLast(task, draft);
       return null;
     });
   }
@@ -140,6 +140,7 @@ export class TaskTurns {
       ({
         order: call.order ?? null,
         kind: "call",
+        isAlone: call.isAlone,
         startedAt,
         endedAt: Math.floor(clusterNow()),
       }) as const;
@@ -290,7 +291,7 @@ function record(task: StoredTask, draft: Draft, { changes }: Report, runtime: Ru
   for (const change of changes) {
     if (!room.admit(change)) continue;
     // Progress renews `ttlMs`, as a change of the state does.
-    if (change.type !== "suspend") draft.touch();
+    if (change.type !== "suspend" && change.type !== "stop") draft.touch();
     apply(task, draft, change, runtime);
   }
 }
@@ -314,6 +315,13 @@ function apply(task: StoredTask, draft: Draft, change: Change, { clusterNow }: R
       draft.emit({ ...event, task: [id, task.get("output")!] });
       return;
     }
+    case "excuse":
+      task.set("excused", change.names.length === 0 ? undefined : change.names);
+      return;
+    case "stop":
+      task.set("obstacle", { error: change.error, count: 1, isOfEnd: false, hasSkipped: true });
+      task.set("claim", undefined);
+      return;
     case "suspend":
       task.set("wake", change.wake);
       task.set("claim", undefined);

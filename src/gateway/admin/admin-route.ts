@@ -18,6 +18,7 @@
  *   POST /admin/cancel/chat/alice?timer=ID   cancels a timer
  *   GET  /admin/tasks?status=failed   one page of the tasks; also `/chat`, `/chat/alice`
  *   GET  /admin/task/chat/alice?id=ID        one task with its steps
+ *   POST /admin/retry-stuck/chat/alice?id=ID lets a stuck task skip records; also `?all=true`
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to drain
  *   POST /admin/forget/NODE           the process known as this node will not return
@@ -27,11 +28,11 @@
  *   POST /admin/job                   migrates, calls or deletes many keys (`job-route.ts`)
  *   POST /admin/deploy, rollback      changes the code (`deploy-route.ts`)
  *   POST /admin/check-deploy          tries code on all keys, with progress
- *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
+ *   POST /admin/cut, pause, restore   consistent backups (`backup-route.ts`)
  *   GET  /admin/past/cart/alice?at=TIME      a key as the bucket has it (`bucket-route.ts`)
  *   GET  /admin/last-change/cart/alice       when the key last changed in the bucket
  *   POST /admin/rewind/cart/alice?to=TIME    gives the key that state again
- *   POST /admin/resume                lets a held copy run its timers, tasks and sends
+ *   POST /admin/resume                lets a paused cluster run its timers, tasks and sends
  */
 import { quote } from "../../definition/checks/known-names.ts";
 import { lostPartitionsFeature } from "../../features/lost-partitions/feature.ts";
@@ -68,13 +69,14 @@ import { taskOf, tasksOf } from "../views/tasks.ts";
 import { timelineOf } from "../views/timeline.ts";
 import { topOf } from "../views/top.ts";
 import { usageOf } from "../views/usage.ts";
-import { answerCut, restoreLines } from "./backup-route.ts";
+import { answerCut, answerPause, restoreLines } from "./backup-route.ts";
 import { lastChangeOf, pastOf, rewind } from "./bucket-route.ts";
 import { checkDeploy, deploy, rollBack } from "./deploy-route.ts";
 import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
 import { answerJob } from "./job-route.ts";
 import { resolveFailed } from "./resolve-failed.ts";
+import { forceStuckTasks } from "./resolve-tasks.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
 type Answer = HttpAnswer | Promise<HttpAnswer>;
@@ -151,6 +153,7 @@ const orders: Readonly<Record<string, Page>> = {
     json({
       released: (await parts.feature(quarantineFeature)?.quarantine.release(target.join("/"))) ?? 0,
     }),
+  "retry-stuck": async (node, request) => progress(await forceStuckTasks(node, request)),
   cancel: async (node, { query }, name) =>
     json({ cancelled: await cancel(node, name.join("/"), query) }),
   import: (node, request) => slowJson(node, importLines(node, request)),
@@ -160,6 +163,7 @@ const orders: Readonly<Record<string, Page>> = {
     return json({});
   },
   cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
+  pause: async (node, request) => json(await answerPause(node, request)),
   restore: (node, request) => slowJson(node, restoreLines(node, request)),
   rewind: async (node, request) => json(await rewind(node, request)),
   resume: async (node) => json({ wasHeld: await node.bucket.resume() }),

@@ -5,13 +5,14 @@
  *   POST /admin/cut                   takes a cut; answers with its id and who holds each partition
  *   POST /admin/cut/ID                keeps it for another minute
  *   POST /admin/cut/ID?end            frees it
+ *   POST /admin/pause?at=TIME         pauses an empty cluster before it is filled; with `dry-run`, only asks
  *   POST /admin/restore?step=&backup= one step of a restore for the keys in the body, at any node
  */
 import { restoreSteps } from "../../features/backup/restore-key.ts";
 import type { Cut } from "../../features/backup/take-cut.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import { isoTime } from "../../platform/iso-time.ts";
+import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { demandForKey } from "./deploy-route.ts";
 import { unmarked } from "./format-mark.ts";
@@ -38,6 +39,21 @@ export async function answerCut(
   }
   const cut = await node.backups.takeCut();
   return { ...cut, at: isoTime(cut.at) };
+}
+
+/**
+ * Pauses the cluster's background work, unless it has keys and runs that work already.
+ * @throws LatticeError `invalid_argument`, `unavailable`
+ */
+export async function answerPause(
+  { backups }: LatticeNode,
+  { query }: AdmittedRequest,
+): Promise<{ readonly isPaused: boolean }> {
+  const options = new URLSearchParams(query);
+  const at = options.has("at") ? parseIsoTime(options.get("at")!) : Infinity;
+  if (at === undefined)
+    throw new LatticeError("invalid_argument", "at must be a time such as 2026-12-24T17:40:48Z");
+  return { isPaused: await (options.has("dry-run") ? backups.mayPause() : backups.pause(at)) };
 }
 
 /**

@@ -4,6 +4,8 @@
  *   POST /admin/job        checks the `Job` in the body, and returns its `JobPlan`
  *   POST /admin/job/list   notes which keys exist, so that a handler runs only on those;
  *                          with `?resumed`, it checks that they are still noted
+ *   POST /admin/job/begin  refuses a job that repeats an unfinished one, unless it has `?force`
+ *   POST /admin/job/finish notes that the handler has run on all keys
  *   POST /admin/job/step   has a partition's primary run a step; the body is a `Job` and a `JobStep`
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
@@ -76,20 +78,20 @@ export async function answerJob(
   await checkJob(node, request, job, value);
   // Under another principal or input, keys would not recognize the calls that they have had.
   const seal = idOf([job.principal, job.functionName, job.prefix, job.handler, given.input]);
-  const [isStep, isListing] = [request.path[1] === "step", request.path[1] === "list"];
-  if (
-    (isStep || isListing || job.id !== "") &&
-    job.id !== sealed(job.id.replace(/-\w*$/, ""), seal)
-  ) {
+  const [, stage = ""] = request.path;
+  if ((stage !== "" || job.id !== "") && job.id !== sealed(job.id.replace(/-\w*$/, ""), seal)) {
     const same = "the same function, handler, input, prefix and principal";
     throw invalid("job", `this id is mistyped, or belongs to another job: resume it with ${same}`);
   }
-  const isResumed = new URLSearchParams(request.query).has("resumed");
-  if (isListing) {
-    await node.parts.feature(jobsFeature)!.listKeys(job, isResumed);
-    return {};
-  }
-  return isStep ? forward(node, job) : planOf(node, job, seal);
+  if (stage === "") return planOf(node, job, seal);
+  if (stage === "step") return forward(node, job);
+  const jobs = node.parts.feature(jobsFeature)!;
+  const options = new URLSearchParams(request.query);
+  if (stage === "list") await jobs.listKeys(job, options.has("resumed"));
+  else if (stage === "begin") await jobs.beginJob(job, options.has("force"));
+  else if (stage === "finish") await jobs.finishJob(job);
+  else throw invalid("job", "its stages are list, begin, step and finish");
+  return {};
 }
 
 async function checkJob(

@@ -2,10 +2,11 @@
  * Retries or discards failed tasks. Work on many follows the pages of the list, in which a task
  * keeps its place, so one that fails again is not visited twice.
  */
-import { quote } from "../../definition/checks/known-names.ts";
+import { checkKnownNames, quote } from "../../definition/checks/known-names.ts";
 import {
   discardTaskOperation,
   forceRetryTaskOperation,
+  forceStuckTaskOperation,
   retryTaskOperation,
   type Resolution,
 } from "../../features/tasks/retry.ts";
@@ -15,10 +16,11 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { TaskQuery } from "../../node/reports/task-list.ts";
 import { intervene } from "../../runtime/calls/interventions.ts";
 import { uncoveredNotes } from "../../views/failure-rows.ts";
-import type { ListedTaskView, TaskAction } from "../../views/task-views.ts";
+import type { ListedTaskView, SweepProgress, TaskAction } from "../../views/task-views.ts";
 import type { AdmittedRequest } from "../authorization.ts";
+import { taskQueryOf } from "../views/task-query.ts";
 import { gatherTasks, taskOf } from "../views/tasks.ts";
-import type { Job, Jobs, Sweep } from "./sweep.ts";
+import { Sweep, type Job, type Jobs } from "./sweep.ts";
 
 const pageSize = 2_000;
 
@@ -49,6 +51,32 @@ export async function resolveTask(
   const warning = result === "needs-force" && task.warning !== undefined ? `: ${task.warning}` : "";
   const code = result === "gone" ? "not_found" : "failed_precondition";
   throw new LatticeError(code, `task ${quote(task.id)}: ${refusals[result]}${warning}`);
+}
+
+/**
+ * Retries tasks that are stuck because their code skips a record: the one that `id` names, or with
+ * `all=true` those that match the filters of the list.
+ * @throws LatticeError `failed_precondition` if the named task is not such a one, and as `taskOf` does
+ */
+export async function forceStuckTasks(
+  node: LatticeNode,
+  request: AdmittedRequest,
+): Promise<AsyncIterable<SweepProgress>> {
+  const given = new URLSearchParams(request.query);
+  const known = ["id", "all", "force", "name", "olderThanMs", "newerThanMs"];
+  checkKnownNames("retry-stuck", "parameter", [...given.keys()], known);
+  const sweep = new Sweep(node, 0);
+  if (given.get("all") === "true") {
+    const query = { ...taskQueryOf(node, request), statuses: ["stuck"] };
+    return sweep.run(taskJobs(sweep, query, forceStuckTaskOperation));
+  }
+  const task = await taskOf(node, request);
+  if ((await resolve(node, task, forceStuckTaskOperation)) !== "done") {
+    const message = `task ${quote(task.id)} is not stuck at a recorded step, so force would not help`;
+    throw new LatticeError("failed_precondition", message);
+  }
+  sweep.counts.count = 1;
+  return sweep.run();
 }
 
 export function operationOf(request: AdmittedRequest, action: TaskAction): string {

@@ -15,7 +15,7 @@
  *          ?replace-before=TIME       also over later changes, if they were made before this time
  *          &dry-run                   reports the outcome without writing
  *          &from-version=cart=2       the version of lines that have none; may be given again
- *          &no-timers                 leaves out the timers and expiry of the lines
+ *          &keep-timers               the keys keep their timers and expiry, of which rows say nothing
  *          &unedited                  warns of each key that keeps unique values which its line lacks
  *          &delete                    deletes these keys instead, if no node defines their function,
  *                                     or else as far as `replace-before` allows
@@ -136,7 +136,7 @@ export async function importLines(
   const how = {
     replaceBefore: timeOf(options.get("replace-before")),
     isDryRun: options.has("dry-run"),
-    leavesTimers: options.has("no-timers"),
+    leavesTimers: options.has("keep-timers"),
     isUnedited: options.has("unedited"),
     isOneOfMany: true,
   };

@@ -1,4 +1,4 @@
-/** Sums up what the nodes report about the cluster's bucket, and whether it is a held copy. */
+/** Sums up what the nodes report about the cluster's bucket, and whether it is paused. */
 import type { BucketStatus } from "../../features/bucket/bucket-status.ts";
 import { bucketFeature } from "../../features/bucket/feature.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -14,19 +14,26 @@ export function bucketFieldsOf(
   now: number,
 ): Pick<Overview, "bucket" | "heldAt"> {
   const bucket = bucketViewOf(bucketsIn(health), now);
-  const heldAt = Math.max(0, ...[...health.values()].map(({ status }) => status.heldAt ?? 0));
+  const heldAt = heldAtOf(health);
   return { ...(bucket && { bucket }), ...(heldAt > 0 && { heldAt }) };
 }
 
-/** Neither finding is a problem: `bucketTroublesOf` lists those, and a copy is held on purpose. */
+/** Describes a bucket that works. `bucketTroublesOf` lists the problems. */
 export function bucketFindingsOf(health: Survey<"health">, now: number): readonly Finding[] {
-  const { bucket, heldAt } = bucketFieldsOf(health, now);
-  const remarks: Remark[] = heldAt === undefined ? [] : [heldRemark(heldAt)];
-  if (bucket !== undefined && bucketTroublesOf(health).length === 0) {
-    const facts = Object.entries(bucketFacts(bucket)).map(([name, fact]) => `${name}: ${fact}`);
-    remarks.unshift({ what: facts.join("; ") });
-  }
-  return remarks.map((remark) => ({ isGood: true, ...remark }));
+  const bucket = bucketViewOf(bucketsIn(health), now);
+  if (bucket === undefined || bucketTroublesOf(health).length > 0) return [];
+  const facts = Object.entries(bucketFacts(bucket)).map(([name, fact]) => `${name}: ${fact}`);
+  return [{ isGood: true, what: facts.join("; ") }];
+}
+
+/** A pause is a problem, or a cluster could go into service with no timer firing and no key expiring. */
+export function pauseTroublesOf(health: Survey<"health">): readonly Remark[] {
+  const heldAt = heldAtOf(health);
+  return heldAt === 0 ? [] : [heldRemark(heldAt)];
+}
+
+function heldAtOf(health: Survey<"health">): number {
+  return Math.max(0, ...[...health.values()].map(({ status }) => status.heldAt ?? 0));
 }
 
 /** The time on the clock that dates instants. */

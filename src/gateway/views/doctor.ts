@@ -23,6 +23,7 @@ import { largePartitionRemarks } from "./large-partition.ts";
 import { misfitFindingsOf } from "./misfits.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { lostSendsOf, refusedOf } from "./refused.ts";
+import { shortenedKeysOf } from "./shortened-keys.ts";
 import { strainRemarks } from "./strained-nodes.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { taskFieldsOf } from "./tasks.ts";
@@ -44,6 +45,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     connectors,
     counts,
     strain,
+    shortenedKeys,
     largest,
     conflicts,
     failing,
@@ -62,6 +64,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     connectorsOf(node, principal),
     taskFieldsOf(node),
     survey(node, "strain"),
+    shortenedKeysOf(node),
     survey(node, "largestPartition"),
     conflictsOf(node, principal),
     failingKeysOf(node, principal),
@@ -91,6 +94,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
       advice: "declare the old kind again, and give the new field another name",
     })),
     ...(isWaiting ? [] : strainRemarks(strain, node.parts.settings.partitionCount)),
+    ...shortenedKeys,
     ...largePartitionRemarks(largest),
     ...missingStandbyRemarks(statuses),
     ...buildRemarks(statuses, "deploy"),

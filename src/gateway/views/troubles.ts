@@ -7,7 +7,7 @@ import type { Remark } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 import { hasSilent, lossOf } from "./absent-nodes.ts";
-import { bucketTroublesOf } from "./bucket.ts";
+import { bucketTroublesOf, pauseTroublesOf } from "./bucket.ts";
 import { buildRemarks } from "./index-builds.ts";
 import type { Survey } from "./survey.ts";
 
@@ -37,6 +37,7 @@ export function troublesOf(
     ...buildRemarks(statuses, "takeover"),
     ...codeTroublesOf(health),
     ...bucketTroublesOf(health),
+    ...pauseTroublesOf(health),
   ];
 }
 

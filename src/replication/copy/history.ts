@@ -132,13 +132,15 @@ export class History<E extends ReplicatedEntity<E>> {
   noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
     const tableBytes = slot.committed?.tableBytes ?? 0;
     this.watcher?.changed(name, slot, tableBytes, commit);
-    if (tableBytes < recentLimits.tableBytesMin) {
+    // Like rows, day records make an image large although little of it changes.
+    const bytes = tableBytes + (slot.committed?.dayBytes ?? 0);
+    if (bytes < recentLimits.tableBytesMin) {
       this.#recent?.delete(name);
       return;
     }
-    this.tableBytesMax = Math.max(this.tableBytesMax, tableBytes);
+    this.tableBytesMax = Math.max(this.tableBytesMax, bytes);
     const recent = (this.#recent ??= new Map<EntityName, RecentCommits>()).get(name);
-    if (recent && commit && commit.kind !== "whole") recent.add(commit, slot, tableBytes);
+    if (recent && commit && commit.kind !== "whole") recent.add(commit, slot, bytes);
     else this.#recent.set(name, new RecentCommits(slot));
   }
 

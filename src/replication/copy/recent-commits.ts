@@ -1,6 +1,6 @@
 /**
- * The latest commits that were applied to an entity with tables. A copy that lacks only these is
- * sent them in place of the entity, which may take 64 MiB.
+ * The latest commits that were applied to an entity with tables or day records. A copy that lacks only
+ * these is sent them in place of the entity, which may take 64 MiB.
  */
 import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
 import { touchedAfter, type Touched } from "../keys/slot.ts";

@@ -15,6 +15,8 @@ const unreadShare = 0.02;
  * expired, whereas packed ones remain until the entity is next used.
  */
 const roundsWithCalls = 4;
+/** An entity stays awake one more round for so many bytes of day records, since waking decodes them all. */
+const dayBytesPerRound = 4 * 1024;
 
 /** Which entities grow older in a round: all, or only the deleted and expired ones. */
 export type Aging = "all" | "ended";
@@ -93,7 +95,7 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
     const idle = [];
     for (const entry of aging === "all" ? this.#nextUnaged() : this.ended()) {
       const slot = entry[1];
-      if (slot.idleRounds >= (slot.retryBytes > 0 ? roundsWithCalls : 1)) idle.push(entry);
+      if (slot.idleRounds >= roundsAwake(slot)) idle.push(entry);
       slot.idleRounds += 1;
     }
     return idle;
@@ -131,4 +133,8 @@ function memoryOf(entity: AnyEntity): number {
   const unreadBytes = tableBytes === 0 ? 0 : (entity.unreadBytes ?? 0);
   const rowBytes = tableBytes - unreadBytes + Math.ceil(unreadShare * unreadBytes);
   return emptyBytes + objectFactor * (byteSize - tableBytes) + rowBytes;
+}
+
+function roundsAwake({ retryBytes, dayBytes }: { retryBytes: number; dayBytes: number }): number {
+  return retryBytes + dayBytes === 0 ? 1 : roundsWithCalls + dayBytes / dayBytesPerRound;
 }

@@ -376,6 +376,11 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     const records = this.#records;
     const entity = slot.committed!;
     let top = slot.record;
+    if (top === undefined && slot.dayBytes > 0) {
+      // Records that were given up for lack of memory must not be packed.
+      this.preserve(name);
+      this.#calls.catchUp(name, slot);
+    }
     if (top === undefined || !records.hasSummary(top)) {
       this.#ports.onPackedChange?.(entity);
       top =

@@ -55,9 +55,10 @@ export class Slot<E> {
   pending = 0;
   /**
    * The size of the call records that the committed entity keeps for retries, as `DedupeRetention` last
-   * counted it.
+   * counted it, without `dayBytes`.
    */
   retryBytes = 0;
+  dayBytes = 0;
   /**
    * Whether a commit in the log reaps (finally removes) the entity, which makes `committed` out of
    * date.

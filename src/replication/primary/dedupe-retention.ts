@@ -60,7 +60,7 @@ export class DedupeRetention<E extends ReplicatedEntity<E>> {
     return this.#committedDeliveryDeadline;
   }
 
-  /** The estimated size of the call records that committed entities keep for answering retries. */
+  /** The estimated size of the call records that committed entities keep for answering retries, without day records. */
   get retryBytes(): number {
     return this.#retryBytes;
   }
@@ -71,7 +71,7 @@ export class DedupeRetention<E extends ReplicatedEntity<E>> {
 
   /** Whether advancing the watermark could free a call record or a deleted entity. */
   get isDue(): boolean {
-    return this.isAwaited || this.#retryBytes > 0 || this.time < this.#packedUntil;
+    return this.isAwaited || this.#remembering.size > 0 || this.time < this.#packedUntil;
   }
 
   set(watermark: WatermarkEntry): void {
@@ -81,11 +81,14 @@ export class DedupeRetention<E extends ReplicatedEntity<E>> {
 
   /** Recounts the size of an entity's call records after its committed state has changed. */
   note(name: EntityName, slot: Slot<E>): void {
-    const bytes = slot.committed?.retryBytes ?? 0;
-    if (bytes === slot.retryBytes) return;
+    const all = slot.committed?.retryBytes ?? 0;
+    const dayBytes = all === 0 ? 0 : (slot.committed!.dayBytes ?? 0);
+    const bytes = all - dayBytes;
+    if (bytes === slot.retryBytes && dayBytes === slot.dayBytes) return;
     this.#retryBytes += bytes - slot.retryBytes;
     slot.retryBytes = bytes;
-    if (bytes > 0) this.#remembering.set(name, slot);
+    slot.dayBytes = dayBytes;
+    if (all > 0) this.#remembering.set(name, slot);
     else this.#remembering.delete(name);
   }
 

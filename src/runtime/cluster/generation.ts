@@ -7,8 +7,9 @@
  * and with clusters created after the restore. Those are allowed because one of its own nodes
  * creates such a cluster if it restarts without data and without join addresses.
  *
- * A cluster with a bucket always has a generation. If it is a copy of another cluster, the
- * generation also says whether its background work is still held.
+ * A cluster with a bucket always has a generation. The generation also says whether the cluster's
+ * background work is held, which the manual calls paused. A later restore outranks an earlier one,
+ * and within one restore, resuming outranks holding. So all nodes end up with the same generation.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -38,8 +39,8 @@ export interface GenerationFenceOptions {
   readonly partitions: Pick<Partitions, "held">;
   /** Whether this node knows of no other member, alive or not. */
   isAlone(): boolean;
-  /** Called when the cluster stops holding its background work. */
-  resumed(): void;
+  /** Called when the cluster begins or stops holding its background work. */
+  holdChanged(isHeld: boolean): void;
 }
 
 const refusalText =
@@ -96,7 +97,16 @@ export class GenerationFence {
     this.#adopt({ genesis, restoredAt: Math.floor(platform.clock.wallNow()), heldAt });
   }
 
-  /** Lets a held copy run its background work, on all nodes and for good. */
+  /** Marks the cluster as restored, and holds its background work. Expiry stands at `heldAt`. */
+  hold(heldAt: number): void {
+    const { genesis } = this;
+    if (genesis === undefined) return;
+    const now = Math.floor(this.#options.platform.clock.wallNow());
+    const restoredAt = Math.max(now, (this.#generation?.restoredAt ?? 0) + 1);
+    this.#adopt({ genesis, restoredAt, heldAt });
+  }
+
+  /** Lets a held copy run its background work, on all nodes. */
   resume(): void {
     if (this.#generation !== undefined) this.#adopt({ ...this.#generation, heldAt: 0 });
   }
@@ -144,12 +154,12 @@ export class GenerationFence {
 
   #adopt(generation: Generation): void {
     const known = this.#generation;
-    const resumes = known?.genesis === generation.genesis && generation.heldAt < this.heldAt;
-    if (known !== undefined && !resumes) return;
+    if (known !== undefined && !outranks(generation, known)) return;
+    const wasHeld = this.heldAt > 0;
     this.#generation = generation;
     this.#options.disk?.note({ generation });
     for (const link of this.#options.links.upLinks()) this.linkUp(link.identity.id);
-    if (resumes) this.#options.resumed();
+    if (wasHeld !== this.heldAt > 0) this.#options.holdChanged(!wasHeld);
   }
 
   get #origin(): Origin {
@@ -174,6 +184,12 @@ export class GenerationFence {
     }
     return true;
   }
+}
+
+function outranks(next: Generation, known: Generation): boolean {
+  if (next.genesis !== known.genesis) return false;
+  if (next.restoredAt !== known.restoredAt) return next.restoredAt > known.restoredAt;
+  return next.heldAt < known.heldAt;
 }
 
 function mayLink(a: Origin, b: Origin): boolean {

@@ -3,6 +3,7 @@ import type { Acks } from "../../model/acks.ts";
 import { isLastingName, type CallMetadata, type CallName } from "../../model/call-metadata.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { EndedCall } from "../../state/envelope/call-record.ts";
+import { dayName } from "../../state/envelope/day-records.ts";
 import type { DedupeLookup } from "../../state/envelope/dedupe.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import { comesUntil, endsAheadMsMax } from "./retention.ts";
@@ -67,7 +68,10 @@ export function recordOf(
 
 /** Looks up the record of a turn's call, or a note about it. */
 export function findRecord({ request }: Turn, { dedupe }: Entity, call: CallName): DedupeLookup {
-  return dedupe.lookup(dedupeName(request.metadata), call, request);
+  const name = dedupeName(request.metadata);
+  const known = dedupe.lookup(name, call, request);
+  if (call.number !== 0 || known.type !== "new") return known;
+  return dedupe.lookup(dayName(name), call, request);
 }
 
 /**

@@ -1,9 +1,8 @@
 /** How long an entity remembers that a call ran: as long as the call may be repeated. */
 import type { CallMetadata, CallName } from "../../model/call-metadata.ts";
+import { idempotencyKeyMsMin } from "../../state/envelope/day-records.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
 
-/** How long after its deadline a call with an idempotency key may still be repeated. */
-export const idempotencyKeyMs = 10 * 60 * 1_000;
 /**
  * How long after its commit an outbox call may be delivered. To deliver it later, the sender's
  * partition must first commit an extended delivery deadline.
@@ -29,7 +28,7 @@ export function isBackgroundAsk({ caller, number, path }: CallName): boolean {
 /** Returns the cluster time, in milliseconds, until which retries of a call may arrive. */
 export function comesUntil(call: CallName & Partial<Pick<CallMetadata, "outbox">>): number {
   if (call.outbox === true) return call.endsAt + untoldSendMs;
-  return call.number === 0 ? call.endsAt + idempotencyKeyMs : call.endsAt;
+  return call.number === 0 ? call.endsAt + idempotencyKeyMsMin : call.endsAt;
 }
 
 /**

@@ -9,8 +9,11 @@
  *
  * Most entities remember only the last call of one caller. This *lone* record is stored in the
  * table object itself and overwritten by the next one, so that calls create no garbage.
+ *
+ * Day records (`day-records.ts`) have an inner table of their own. They may be many, and other calls
+ * would otherwise pay for copying and sweeping them.
  */
-import type { HybridTime } from "../../model/time.ts";
+import { hybridTimeToMs, type HybridTime } from "../../model/time.ts";
 import {
   bytesOfCall,
   compareCalls,
@@ -22,6 +25,7 @@ import {
   type Settled,
 } from "./call-record.ts";
 import { CallerRecords } from "./caller-records.ts";
+import { isDayName } from "./day-records.ts";
 import { highHalf, joinHalves, lowHalf } from "../encoding/halves.ts";
 import { LayeredMap } from "../crdt/layered-map.ts";
 import { ownOutcome, type Outcome } from "./outcome.ts";
@@ -79,18 +83,40 @@ export class DedupeTable {
   #shortHead = 0;
   #shortTail = 0;
   #outcome: Outcome | undefined = undefined;
+  /** The table of the day records. Only its private methods are called with their names. */
+  #days: DedupeTable | undefined = undefined;
 
   /** Builds a dedupe table from records in any order. */
   static of(records: readonly CallRecord[]): DedupeTable {
     const table = new DedupeTable();
-    for (const record of records) table.#add(record);
+    for (const record of records) table.#tableFor(record.caller).#add(record);
     return table;
   }
 
   /** The estimated memory size of the records. A single record with a short result counts as 0. */
   get bytes(): number {
-    if (this.#callers !== undefined) return this.#bytes;
-    return this.#outcome === undefined ? 0 : bytesOfCall(this.#lone());
+    if (this.#callers !== undefined) return this.#bytes + this.dayBytes;
+    return (this.#outcome === undefined ? 0 : bytesOfCall(this.#lone())) + this.dayBytes;
+  }
+
+  /** The part of `bytes` that day records take. */
+  get dayBytes(): number {
+    return this.#days === undefined ? 0 : this.#days.bytes;
+  }
+
+  /** The day records, in no order. */
+  get dayRecords(): CallRecord[] {
+    return this.#days === undefined ? [] : this.#days.#all();
+  }
+
+  /** Returns the table that holds a caller's records, if there are any. */
+  #tableOf(caller: string): DedupeTable {
+    return this.#days !== undefined && isDayName(caller) ? this.#days : this;
+  }
+
+  /** Returns the table that takes a caller's records. */
+  #tableFor(caller: string): DedupeTable {
+    return isDayName(caller) ? (this.#days ??= new DedupeTable()) : this;
   }
 
   /**
@@ -104,7 +130,10 @@ export class DedupeTable {
    * Looks up whether a call has already run. `settled` is the acknowledgement sent with the call.
    */
   lookup(caller: string, call: Omit<CallName, "caller">, settled: Settled): DedupeLookup {
-    if (isSettled(call, settled)) return isForgotten;
+    return isSettled(call, settled) ? isForgotten : this.#tableOf(caller).#lookup(caller, call);
+  }
+
+  #lookup(caller: string, call: Omit<CallName, "caller">): DedupeLookup {
     if (this.#callers !== undefined) {
       const records = this.#callers.get(caller);
       if (records === undefined) return isNew;
@@ -139,7 +168,8 @@ export class DedupeTable {
 
   /** Whether the table has any record of a caller. */
   knows(caller: string): boolean {
-    return this.#caller === caller || this.#callers?.get(caller) !== undefined;
+    const table = this.#tableOf(caller);
+    return table.#caller === caller || table.#callers?.get(caller) !== undefined;
   }
 
   /**
@@ -148,6 +178,21 @@ export class DedupeTable {
    * kept at least as long as the dropped records would have been.
    */
   record(call: EndedCall, hybridTime: HybridTime): void {
+    const table = this.#tableFor(call.caller);
+    // Copies sweep day records hours apart, and must agree on an idempotency key that is used anew.
+    if (table !== this) table.#dropIfOver(call.caller, hybridTimeToMs(hybridTime));
+    table.#record(call, hybridTime);
+  }
+
+  #dropIfOver(caller: string, now: number): void {
+    if (this.#caller === caller && this.#until < now) this.#clear();
+    const records = this.#callers?.get(caller);
+    if (records === undefined || records.until >= now) return;
+    this.#ownCallers().delete(caller);
+    this.#bytes -= records.bytes;
+  }
+
+  #record(call: EndedCall, hybridTime: HybridTime): void {
     const records = this.#callers?.get(call.caller);
     if (records?.token === this.#token && records.moveMark(call, hybridTime)) {
       this.#expireAt = Math.min(this.#expireAt, records.until);
@@ -164,6 +209,10 @@ export class DedupeTable {
    * `below`.
    */
   endBelow(caller: string, below: number, until: number): void {
+    this.#tableOf(caller).#endBelow(caller, below, until);
+  }
+
+  #endBelow(caller: string, below: number, until: number): void {
     if (this.#callers !== undefined) {
       const records = this.#callers.get(caller);
       if (records !== undefined) this.#own(caller, records).endBelow(below, until);
@@ -175,6 +224,7 @@ export class DedupeTable {
 
   /** Drops the records of calls that can no longer be retried at the time `watermark`. */
   expire(watermark: number): void {
+    this.#days?.expire(watermark);
     if (this.#callers === undefined) {
       if (this.#caller !== undefined && this.#until < watermark) this.#clear();
       return;
@@ -204,6 +254,7 @@ export class DedupeTable {
 
   /** Whether none of the recorded calls can still be retried at the time `watermark`. */
   isOver(watermark: number): boolean {
+    if (this.#days?.isOver(watermark) === false) return false;
     if (this.#callers === undefined) return this.#caller === undefined || this.#until < watermark;
     for (const { until } of this.#callers.values()) if (until >= watermark) return false;
     return true;
@@ -211,7 +262,7 @@ export class DedupeTable {
 
   /** Adds the records of another copy of the table. */
   merge(other: DedupeTable): void {
-    for (const record of other.records()) this.#add(record);
+    for (const record of other.records()) this.#tableFor(record.caller).#add(record);
   }
 
   clone(): DedupeTable {
@@ -234,17 +285,19 @@ export class DedupeTable {
     copy.#shortHead = this.#shortHead;
     copy.#shortTail = this.#shortTail;
     copy.#outcome = this.#outcome;
+    copy.#days = this.#days?.clone();
     return copy;
   }
 
   /** The records of calls that may still be retried at `watermark`, sorted by caller and call. */
   records(watermark = 0): CallRecord[] {
-    if (this.#callers === undefined) {
-      const isLive = this.#caller !== undefined && this.#until >= watermark;
-      return isLive ? [this.#lone()] : [];
-    }
-    const records = [...this.#callers.values()].flatMap((caller) => caller.records);
+    const records = this.#days === undefined ? this.#all() : this.#all().concat(this.dayRecords);
     return records.filter(({ until }) => until >= watermark).sort(compareRecords);
+  }
+
+  #all(): CallRecord[] {
+    if (this.#callers === undefined) return this.#caller === undefined ? [] : [this.#lone()];
+    return [...this.#callers.values()].flatMap((caller) => caller.records);
   }
 
   /**

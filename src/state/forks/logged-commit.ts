@@ -10,6 +10,7 @@ import {
   reservedField,
 } from "../crdt/field-tag.ts";
 import type { CallName } from "../envelope/call-record.ts";
+import { plainName } from "../envelope/day-records.ts";
 import { isStamping } from "../envelope/code-version.ts";
 import { freedOperation } from "../housekeeping.ts";
 import type { Operation } from "../operation.ts";
@@ -47,7 +48,7 @@ export function describe(commit: CommitLike): LoggedCommit {
 }
 
 export function callKey({ caller, number, path }: CallName): string {
-  return `${number} ${path} ${caller}`;
+  return `${number} ${path} ${plainName(caller)}`;
 }
 
 function needsMajority(operation: Operation): boolean {

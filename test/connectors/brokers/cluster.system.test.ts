@@ -233,6 +233,7 @@ describe("operators of connectors", requires("redis-server"), () => {
     old.process.signal("SIGKILL");
     const next = await project.start("--accept-deploys");
     await succeed("state", "restore", "backup", "--node", next.address);
+    await succeed("resume", "--node", next.address);
     const get = await project.connect([next]);
     await until("all is read", patienceMs, async () => {
       const { read, sending } = (await get("readings", "0")["status"]!()) as SourceStatus;

@@ -5,36 +5,46 @@ import { historyName } from "../../../src/features/deploy/code-store.ts";
 import { stall } from "../transactions/stall.ts";
 import { openClub, ttlMs, type Club } from "./club.ts";
 
-/** The requests of `--no-timers` and of `--prune`. */
-const [firstImport, lastImport] = ["no-timers", "unedited"];
+/** The request of `--prune`. */
+const lastImport = "unedited";
+
+/** Does what an import with `--no-timers` does. */
+async function beginMove(from: Club, to: Club): Promise<void> {
+  assert.equal(await to.done(to.node().backups.pause(Infinity)), true);
+  await to.import((await from.export()).text);
+}
+
+const resume = (club: Club) => club.done(club.node().bucket.resume());
 
 async function finishMove(from: Club, to: Club): Promise<void> {
   const { text } = await from.export();
   const { later, failed, warnings } = await to.import(text, lastImport);
   assert.deepEqual([later, failed, warnings], [[], [], undefined]);
   assert.equal(await to.lines(), text);
+  await resume(to);
 }
 
 test("no key expires during a move, and each has its own expiry afterward", async () => {
   const [from, to] = [await openClub(), await openClub()];
   for (const key of ["paid", "unchanged", "large"]) await from.done(from.hold(key).take());
   for (let run = 0; run < 2; run++) await from.done(from.hold("large").note(600));
-  await to.import((await from.export()).text, firstImport);
+  await beginMove(from, to);
   await from.done(from.hold("paid").pay());
   await to.time.sleep(2 * ttlMs);
   assert.equal(await to.done(to.hold("unchanged").seats()), 1);
   assert.equal(await to.done(to.room("freed").count()), 0);
 
   assert.deepEqual((await to.import((await from.export()).text, lastImport)).later, []);
+  await resume(to);
   await to.time.sleep(30_000);
   assert.equal(await to.done(to.room("freed").count()), 2);
   assert.equal(await to.done(to.hold("paid").seats()), 1);
 });
 
-test("a line without an expiry gets one from ttlMs, also in an import without timers", async () => {
+test("a line without an expiry gets one from ttlMs, also if it is a row of a table", async () => {
   const club = await openClub();
   const line = JSON.stringify({ function: "hold", key: "row", state: { seats: 1 } });
-  await club.import(line, firstImport);
+  await club.import(line, "keep-timers");
   assert.equal(await club.done(club.hold("row").seats()), 1);
   await club.time.sleep(2 * ttlMs);
   assert.equal(await club.done(club.hold("row").seats()), 0);
@@ -45,7 +55,7 @@ test("timers fire only after the last import of a move, also those of unchanged 
   await from.done(from.member("ann").add());
   for (const key of ["ann", "only-a-timer"]) await from.done(from.member(key).repeat());
   await from.done(from.hold("h").take());
-  await to.import((await from.export()).text, firstImport);
+  await beginMove(from, to);
   await to.time.sleep(90_000);
   assert.equal(await to.done(to.member("ann").count()), 1);
   await finishMove(from, to);
@@ -73,7 +83,7 @@ test("unique values that are freed during a move stay taken in the new cluster, 
     await from.done(from.member(key).add());
     await from.done(from.member(key).name(key));
   }
-  await to.import((await from.export()).text, firstImport);
+  await beginMove(from, to);
   for (const key of ["ann", "bob"]) await from.done(from.member(key).name(null));
   const { warnings } = await to.import((await from.export()).text, lastImport);
   assert.match(warnings![0]!.message, /keeps its unique values/);

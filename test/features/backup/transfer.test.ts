@@ -203,13 +203,11 @@ for (const form of ["values", "images"] as const) {
   });
 }
 
-test("an import without timers revives no expired key, and inherits no expiry that has passed", async () => {
+test("the import of a row inherits no expiry that has passed", async () => {
   const cluster = await started(9);
   const { time } = cluster;
   const node = cluster.running()[0]!;
   const line = { function: "session", key: "s", state: { user: "ann" } };
-  await time.settled(node.writeState({ ...line, expiresAt: 5 }, { leavesTimers: true }));
-  assert.deepEqual(await seenOfSessions(cluster, "s"), nothingSeen);
   await time.settled(node.writeState({ ...line, expiresAt: 0 }));
   assert.deepEqual(await seenOfSessions(cluster, "s"), nothingSeen);
   const options = { leavesTimers: true, replaceBefore: Number.MAX_SAFE_INTEGER };

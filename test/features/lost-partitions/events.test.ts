@@ -20,9 +20,12 @@ test("events, from the bucket: those that waited in a feed are delivered, unless
   site.stuck.clear();
   await site.all([shop.sell({ to: caughtUp, count: 1 })]);
   await site.rest();
-  assert.deepEqual(await site.counts("ledger", ledgers), [601, 50, 50]);
+  assert.deepEqual(await site.counts("ledger", ledgers), [601, 50, 0]);
   const failed = site.failed();
-  assert.deepEqual([...new Set(failed.map(({ target }) => target))], [`ledger/${caughtUp}`]);
+  assert.deepEqual(
+    new Set(failed.map(({ target }) => target)),
+    new Set([`ledger/${caughtUp}`, `ledger/${ledgers[2]!}`]),
+  );
   assert.ok(failed.length > 512);
   assert.match(said, new RegExp(`${failed.length} sends may have arrived already`));
   site.assertNoDefects();
@@ -42,8 +45,9 @@ test("events, from the bucket: those behind a cursor are delivered or kept as fa
   site.lose();
   await site.bringBack();
   await site.rest();
-  assert.deepEqual(new Set(await site.counts("ledger", [...kept, lost])), new Set([2]));
-  assert.ok(site.failed().some(({ target }) => target === `ledger/${kept.at(-1)}`));
+  assert.deepEqual(new Set(await site.counts("ledger", kept)), new Set([2]));
+  const targets = site.failed().map(({ target }) => target);
+  assert.ok(targets.includes(`ledger/${kept.at(-1)}`) && targets.includes(`ledger/${lost}`));
   site.assertNoDefects();
 });
 
@@ -109,7 +113,7 @@ for (const { way, hasBucket } of recoveries)
     site.assertNoDefects();
   });
 
-test("events, from the bucket: forget counts those between loaded keys, whose handlers may run again", async () => {
+test("events, from the bucket: those between loaded keys are kept as failed, because their handlers may have run", async () => {
   const site = await setUpRooms(true);
   const to = site.keysOf("ledger", true)[0]!;
   site.stuck.add(to);
@@ -118,11 +122,8 @@ test("events, from the bucket: forget counts those between loaded keys, whose ha
   site.stuck.clear();
   await site.all([]);
   site.lose();
-  assert.match(
-    await site.bringBack(),
-    /run again: up to 700, on keys of ledger\. .* happens twice/,
-  );
+  assert.match(await site.bringBack(), /700 sends may have arrived already/);
   await site.rest();
-  assert.deepEqual([await site.counts("ledger", [to]), site.failed()], [[700], []]);
+  assert.deepEqual([await site.counts("ledger", [to]), site.failed().length], [[0], 700]);
   site.assertNoDefects();
 });

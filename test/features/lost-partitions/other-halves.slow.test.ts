@@ -12,7 +12,7 @@ for (const [afterMs, wasDelivered] of [
   [0, true],
   [300_000, true],
 ] as const)
-  test(`sends, from the bucket: a saved send that ${wasDelivered ? "has" : "has not"} arrived runs once, ${afterMs} ms later`, async () => {
+  test(`sends, from the bucket: a saved send that ${wasDelivered ? "has" : "has not"} arrived runs at most once, ${afterMs} ms later`, async () => {
     const bank = await setUp();
     const { time } = bank;
     const targets = [bank.keysOf("inbox", false)[0]!, bank.keysOf("inbox", true)[0]!];
@@ -29,14 +29,14 @@ for (const [afterMs, wasDelivered] of [
     }
     bank.kill(victims);
     bank.bucket.isDown = false;
-    const { doubtfulSendCount, repeated } = await bank.forget();
+    const { doubtfulSendCount } = await bank.forget();
     bank.gate.isOpen = true;
     await time.sleep(60_000);
     const counts = targets.map((target) => bank.inbox(target).count());
-    assert.deepEqual(await time.settled(Promise.all(counts)), [1, 1]);
+    assert.deepEqual(await time.settled(Promise.all(counts)), [1, 0]);
     const failed = bank.cluster.running().flatMap((node) => node.failedSends({}));
-    assert.deepEqual([doubtfulSendCount, failed.length], afterMs > 0 ? [1, 1] : [0, 0]);
-    assert.deepEqual(repeated, { count: 1, functions: ["inbox"] });
+    assert.deepEqual([doubtfulSendCount, failed.length], afterMs > 0 ? [2, 2] : [1, 1]);
+    assert.ok(failed.some(({ target }) => target === `inbox/${targets[1]!}`));
     bank.assertNoDefects();
   });
 

@@ -14,6 +14,7 @@ function release(work: Work, { task = "work", handler = "book", onEnd = "save" }
       start: (ctx) => ctx.start(task, null, { id: "one", onEnd }),
       misspell: (ctx) => ctx.start(task, null, { onEnd: "nothing" }),
       notify: (ctx, name: string) => ctx.notify("one", name),
+      force: (ctx) => ctx.retryTask("one", { force: true }),
       cancel: (ctx) => ctx.cancelTask("one"),
       [handler as "book"]: internal((ctx) => ctx.state.booked.add(1)),
       [onEnd as "save"]: internal((ctx) => ctx.state.ended.add(1)),
@@ -97,6 +98,7 @@ describe("a task under new code", () => {
     const { node, job, soon } = await started(approveAndBook);
     await soon(node.reload(release((task) => task.waitFor("signature"))));
     await soon(job.notify("approval"));
+    await soon(job.force());
     assert.equal(await soon(job.step()), "signature");
   });
 });

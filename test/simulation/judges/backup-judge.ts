@@ -44,9 +44,15 @@ export async function judgeBackup(
       await time.sleep(20);
     }
   };
+  await time.settled(node.backups.pause(Infinity));
   await pass("reserve", lines);
   await time.sleep(betweenPassesMs);
-  await pass("fill", lines.filter(isActive));
+  const active = lines.filter(isActive);
+  const half = Math.ceil(active.length / 2);
+  await pass("fill", active.slice(0, half));
+  // An operator may resume a cluster whose restore was interrupted, and finish that later.
+  await time.settled(node.bucket.resume());
+  await pass("fill", active.slice(half));
   const busyReason = (): string | undefined => whyBusy(nodes) ?? timersWaiting(nodes);
   for (const untilAt = time.now + restLimitMs; time.now < untilAt && busyReason() !== undefined;) {
     await time.sleep(250);

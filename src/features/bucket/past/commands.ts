@@ -10,6 +10,7 @@ import { versionOf } from "../../../state/envelope/code-version.ts";
 import { filledFieldsOf } from "../../../state/filled-fields.ts";
 import { notRestoredIn, type NotRestored } from "../../backup/attachments.ts";
 import { checkWhole } from "../../backup/cut-entry.ts";
+import { spreadGeneration } from "../../backup/pause.ts";
 import { entryOf } from "../../backup/read-partition.ts";
 import type { LazyEntry } from "../../backup/state-entry.ts";
 import { writeFields } from "../../backup/write-state.ts";
@@ -145,13 +146,14 @@ export class BucketCommands {
   }
 
   /**
-   * Lets a held copy run its timers, tasks, sends and expiry, and returns whether it was held.
+   * Lets a paused cluster run its timers, tasks, sends and expiry, and returns whether it was held.
    * @throws LatticeError `unavailable` if that could not be noted in the bucket yet
    */
   async resume(): Promise<boolean> {
     const { fence, routes, requests, self } = this.#runtime;
     const wasHeld = fence.heldAt > 0;
     fence.resume();
+    await spreadGeneration(this.#runtime);
     if (this.#archive !== undefined) {
       const coordinator = routes.primaryOf(0) || self;
       await requests.ask(coordinator, resumeRequest, null, { timeoutMs: resumeMs });

@@ -55,8 +55,6 @@ export class ClusterHead {
     const next = (found: NewHead): NewHead | undefined => {
       if (found.genesis !== genesis) throw new Taken(own!.archive.url);
       if (found.isClosed && this.hasEnded) return undefined;
-      // Another node may have recorded that a copy was let go before this one hears of it.
-      if (found.heldAt === 0) fence.resume();
       // Nodes with data folders hold no answers back.
       const isStopping = (this.isStopping && !hasDisks) || undefined;
       const facts = { members: this.#members(), heldAt: fence.heldAt, hasDisks, isStopping };
