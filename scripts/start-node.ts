@@ -48,7 +48,7 @@ const usage = `Usage: npm run node -- [options]
   --bucket URL      save the cluster there, and start from it: s3://bucket/prefix or file:///path
   --bucket-every T  how often to save, such as 30s (default 10s)
   --bucket-keep T   how long to keep earlier instants (default 7d)
-  --from URL        start as a held copy of the cluster in that bucket
+  --from URL        start as a paused copy of the cluster in that bucket
   --at TIME         with --from: as it was then, such as 2026-12-28T10:15Z
   --partitions N    of the key space: a power of two, the same on all nodes (default 1024)
   --cuttable FOLDER write down there what of the data folder a power cut would leave: for proofs

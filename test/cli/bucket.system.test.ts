@@ -37,9 +37,9 @@ test("an operator rewinds a key, starts and resumes a copy, and is told of a fai
   assert.equal(await noteOf("cart/alice"), "milk");
 
   const copy = await project.start("--from", bucket, "--at", then);
-  await copy.process.said(/HELD: .*\n.*latticework resume/);
+  await copy.process.said(/PAUSED: .*\n.*latticework resume/);
   assert.equal(await noteOf("cart/alice", copy), "tea");
-  assert.match((await run("status", copy)).stderr, /held copy.*\n.*latticework resume --node/);
+  assert.match((await run("status", copy)).stderr, /paused copy.*\n.*latticework resume --node/);
   assert.match((await run("resume", copy)).stdout, /now runs its timers/);
   assert.match((await run("resume")).stdout, /nothing has changed/);
 

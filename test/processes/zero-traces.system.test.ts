@@ -52,6 +52,6 @@ test("a backup with traces of zeros is restored whole", async (t) => {
   const words = ["state", "restore", await copyOf(t, "backup"), "--node", node.address];
   const { how, stderr } = await runCli(words);
   assert.equal(how, 0, stderr);
-  await node.bucket.resume();
+  await runCli(["resume", "--node", node.address]);
   await assertWhole(node);
 });

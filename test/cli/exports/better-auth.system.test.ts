@@ -24,7 +24,7 @@ for (const name of sampleNames) {
       if (verb === "import" && name !== "0.6.0") words.push("--prune", "--yes");
       const { how, stderr } = await runCli(words);
       assert.equal(how, 0, stderr);
-      await node.bucket.resume();
+      await runCli(["resume", "--node", node.address]);
       await assertRowsWork(node, visit);
     });
   }

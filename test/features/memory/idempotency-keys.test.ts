@@ -61,19 +61,11 @@ test("an owner that is short of memory gives up the day on all copies, but not t
     "b",
     "c",
   ]);
-  const asWebhook = () =>
-    time.settled(
-      node().parts.caller.call(
-        {
-          functionName: "till",
-          key: "t",
-          operation: "pay",
-          input: 0,
-          options: { idempotencyKey: "hook" },
-        },
-        { principal: "webhook:shop", repeatsForMs: 30 * minuteMs },
-      ),
-    );
+  const asWebhook = () => {
+    const behalf = { principal: "webhook:shop", repeatsForMs: 30 * minuteMs };
+    const handle = node().get<typeof till>("till", "t", behalf);
+    return time.settled(handle.with({ idempotencyKey: "hook" }).pay(0));
+  };
   for (const id of ["old", "older"]) for (const key of ["t", "packed"]) await pay(id, { key });
   await time.sleep(15 * minuteMs);
   await pay("young");
@@ -154,7 +146,10 @@ test("copies agree on a key that is used anew, whether or not they have dropped 
 
 /** A key after one call with the idempotency key "job-17". Never rewrite this sample. */
 test("a stored day record is recognized", () => {
-  const image = Buffer.from("SAMPLE", "base64");
+  const image = Buffer.from(
+    "BQCAuLeBt7ubAwHmuv7c+oKFBwEAAQdjL2NvdW50AQEBAAABAAEICj1qb2ItMTcAAAAAqLmL4LczwP3Qzrj38AEAAaCAuLeBt7ubAwAAAAAAAA==",
+    "base64",
+  );
   const { dedupe } = Entity.decode("till/t", image);
   assert.deepEqual(
     dedupe.dayRecords.map(({ caller }) => caller),

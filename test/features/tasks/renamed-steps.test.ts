@@ -143,7 +143,8 @@ const unhindered: Record<string, readonly [Work, Work?]> = {
   ],
   "a new branch begins beside the recorded one": [
     inTurn("a", "b", "go"),
-    (task, step) => Promise.all([step("new"), inTurn("a", "b", "go", "last")(task, step)]),
+    (task, step) =>
+      Promise.all([step("new"), inTurn("a", "b", "go", "last")(task, step)]).then(() => null),
   ],
 };
 for (const [when, [before, after = before]] of Object.entries(unhindered))

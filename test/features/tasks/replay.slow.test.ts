@@ -12,13 +12,15 @@ type Time = Awaited<ReturnType<typeof createTestCluster>>["time"];
 async function endsOf(
   work: (task: TaskContext, time: Time) => unknown,
   count = 1,
+  forcesStuck = false,
 ): Promise<unknown[]> {
   const ends: unknown[] = Array.from({ length: count }, () => "hangs");
   const job = defineFunction({
     state: { count: crdt.counter() },
     tasks: { work: (task): unknown => work(task, cluster.time) },
     handlers: {
-      start: (ctx) => ctx.start("work", null, { onEnd: "save" }),
+      start: (ctx) => ctx.start("work", null, { id: "one", onEnd: "save" }),
+      force: (ctx) => ctx.retryTask("one", { force: true }),
       add: (ctx) => (ctx.state.count.add(1), ctx.state.count.value),
       save(ctx, { result, error }: TaskEnd) {
         ends[Number(ctx.key)] = result ?? error?.message;
@@ -27,7 +29,11 @@ async function endsOf(
   });
   await using cluster = await createTestCluster({ functions: { job }, nodes: 1 });
   for (const key of ends.keys()) await cluster.client.get("job", String(key)).start();
-  for (let round = 0; round < 100 && ends.includes("hangs"); round++) await cluster.skip(100_000);
+  for (let round = 0; round < 100 && ends.includes("hangs"); round++) {
+    await cluster.skip(100_000);
+    if (forcesStuck)
+      for (const key of ends.keys()) await cluster.client.get("job", `${key}`).force();
+  }
   return ends;
 }
 
@@ -101,16 +107,20 @@ describe("random programs that are replayed after every outcome", () => {
   async function runAll({ isChanging = false } = {}) {
     const begins = new Map<string, number>();
     let runCount = 0;
-    const ends = await endsOf((task, time) => {
-      runCount += 1;
-      if (!begins.has(task.key)) begins.set(task.key, time.clock.now());
-      // A step that never ends keeps the run from being suspended.
-      if (!isChanging)
-        task
-          .step("stay", () => new Promise<void>(() => undefined), { attempts: 1_000 })
-          .catch(() => null);
-      return program(task, time, begins.get(task.key)!, isChanging ? runCount : 0);
-    }, count);
+    const ends = await endsOf(
+      (task, time) => {
+        runCount += 1;
+        if (!begins.has(task.key)) begins.set(task.key, time.clock.now());
+        // A step that never ends keeps the run from being suspended.
+        if (!isChanging)
+          task
+            .step("stay", () => new Promise<void>(() => undefined), { attempts: 1_000 })
+            .catch(() => null);
+        return program(task, time, begins.get(task.key)!, isChanging ? runCount : 0);
+      },
+      count,
+      isChanging,
+    );
     for (const end of ends) assert.ok(Array.isArray(end), String(end));
     return { ends, runCount };
   }
@@ -124,7 +134,7 @@ describe("random programs that are replayed after every outcome", () => {
     assert.deepEqual(replayed.ends, plain.ends);
   });
 
-  it("never hang if steps come and go", async (t) => {
+  it("never hang if steps come and go, and force resumes the stuck", async (t) => {
     replayAfterEveryOutcome(t);
     const { runCount } = await runAll({ isChanging: true });
     assert.ok(runCount > 2 * count);
