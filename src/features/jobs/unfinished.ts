@@ -5,9 +5,9 @@
  * Like a list (`stored-list.ts`), the job's id is a call record of a deleted internal key, which is
  * named after the work. It has the number 0, so that backups keep it.
  */
+import { hash53 } from "../../codec/hash53.ts";
 import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
-import { hash53 } from "../../codec/hash53.ts";
 import { entityName, type EntityName } from "../../model/ids.ts";
 import { jobRememberedMs } from "../../model/job.ts";
 import { idOf } from "../../runtime/context/id-of.ts";
@@ -37,10 +37,8 @@ export async function beginJob(
   if (other === null) return;
   const why = "the same job has begun before and is not finished, so some keys would run it twice";
   const mayResume = runtime.clusterNow() < Number.parseInt(other) + jobRememberedMs;
-  const way = mayResume
-    ? `to continue it, add --resume ${other}; to`
-    : "it is too old to be resumed; if the handler skips the keys that are done, or to";
-  const message = `${why}: ${way} run the handler on every key again, add --force`;
+  const way = mayResume ? `to continue it, add --resume ${other}` : "it is too old to be resumed";
+  const message = `${why}: ${way}; to run the handler on every key again, add --force`;
   throw new LatticeError("failed_precondition", message);
 }
 

@@ -112,8 +112,10 @@ export class History<E extends ReplicatedEntity<E>> {
     for (const [name, recent] of this.#recent ?? []) {
       const commits = recent.after(from);
       if (commits === undefined) continue;
+      const bytes = commits.reduce((sum, { delta }) => sum + delta.length, 0);
+      if (bytes > recentLimits.bytesMax) continue;
       missed.set(name, commits);
-      for (const { delta } of commits) room -= delta.length;
+      room -= bytes;
       if (room < 0) break;
     }
     return missed;
@@ -133,14 +135,15 @@ export class History<E extends ReplicatedEntity<E>> {
     const tableBytes = slot.committed?.tableBytes ?? 0;
     this.watcher?.changed(name, slot, tableBytes, commit);
     // Like rows, day records make an image large although little of it changes.
-    const bytes = tableBytes + (slot.committed?.dayBytes ?? 0);
+    const dayBytes = slot.committed?.dayBytes ?? 0;
+    const bytes = tableBytes + dayBytes;
     if (bytes < recentLimits.tableBytesMin) {
       this.#recent?.delete(name);
       return;
     }
     this.tableBytesMax = Math.max(this.tableBytesMax, bytes);
     const recent = (this.#recent ??= new Map<EntityName, RecentCommits>()).get(name);
-    if (recent && commit && commit.kind !== "whole") recent.add(commit, slot, bytes);
+    if (recent && commit && commit.kind !== "whole") recent.add(commit, slot, tableBytes, dayBytes);
     else this.#recent.set(name, new RecentCommits(slot));
   }
 

@@ -14,7 +14,7 @@ export const recentLimits = {
   tableBytesMin: 64 * 1024,
   /** The kept commits take at most this share of the size of the entity's tables. */
   shareMax: 1 / 8,
-  /** The most that they take in any case, because a copy that missed them applies all in one step. */
+  /** The most that they take for tables, because a copy that missed them applies all in one step. */
   bytesMax: 256 * 1024,
 };
 
@@ -33,14 +33,16 @@ export class RecentCommits {
    * Keeps a commit that was at or before the given position. If that position is too late, the
    * commit may be sent to a copy that already has it, and is ignored there.
    */
-  add(applied: Commit, { touchedIn, touchedAt }: Touched, tableBytes: number): void {
+  add(applied: Commit, { touchedIn, touchedAt }: Touched, tableBytes: number, dayBytes = 0): void {
     const { entity, writer, sequence } = applied;
     // A view would keep the whole message alive in which the commit arrived.
     const delta = new Uint8Array(applied.delta);
     const commit = { entity, writer, sequence, delta, kind: "missed" } as const;
     this.#kept.push({ touchedIn, touchedAt, commit });
     this.#bytes += overheadBytes + delta.length;
-    const bytesMax = Math.min(recentLimits.bytesMax, tableBytes * recentLimits.shareMax);
+    const forTables = Math.min(recentLimits.bytesMax, tableBytes * recentLimits.shareMax);
+    // Rows can be saved as patches, but day records only by commits or with the whole image.
+    const bytesMax = Math.max(forTables, dayBytes * recentLimits.shareMax);
     while (this.#bytes > bytesMax) {
       const oldest = this.#kept.shift()!;
       this.#bytes -= overheadBytes + oldest.commit.delta.length;

@@ -92,6 +92,17 @@ test("unique values that are freed during a move stay taken in the new cluster, 
     await assert.rejects(to.done(to.member("eve").name(name)), { code: "already_exists" });
 });
 
+test("a paused cluster gives the unique value of a pruned key to another", async () => {
+  const [from, to] = [await openClub(), await openClub()];
+  await from.done(from.member("ann").name("queen"));
+  await beginMove(from, to);
+  await from.done(from.member("ann").leave());
+  await from.done(from.member("bea").name("queen"));
+  await to.done(to.member("ann").leave());
+  const { written, failed } = await to.import((await from.export()).text, lastImport);
+  assert.deepEqual([written, failed], [1, []]);
+});
+
 test("an export names the keys with pending and failed sends, also deleted ones", async () => {
   const club = await openClub(["a", "b", "c"]);
   await club.done(club.member("bounced").bounce());

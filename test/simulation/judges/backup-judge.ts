@@ -45,14 +45,20 @@ export async function judgeBackup(
     }
   };
   await time.settled(node.backups.pause(Infinity));
+  // An operator may resume a cluster whose restore was interrupted, and finish that later.
+  const isResumedEarly = seed % 2 === 0;
+  if (isResumedEarly) await time.settled(node.bucket.resume());
   await pass("reserve", lines);
   await time.sleep(betweenPassesMs);
-  const active = lines.filter(isActive);
-  const half = Math.ceil(active.length / 2);
-  await pass("fill", active.slice(0, half));
-  // An operator may resume a cluster whose restore was interrupted, and finish that later.
+  await pass("fill", lines.filter(isActive));
+  const { depth } = node.parts.outbox;
+  violations.check(
+    "C29",
+    isResumedEarly || depth === 0,
+    () => `a paused cluster delivers ${depth} sends`,
+  );
   await time.settled(node.bucket.resume());
-  await pass("fill", active.slice(half));
+  await time.sleep(1_000);
   const busyReason = (): string | undefined => whyBusy(nodes) ?? timersWaiting(nodes);
   for (const untilAt = time.now + restLimitMs; time.now < untilAt && busyReason() !== undefined;) {
     await time.sleep(250);
