@@ -38,7 +38,7 @@ export function bareRuntime(
       budget: { total: () => 0, lendTo: () => undefined },
     },
     outbox: { heapBytes: 0 },
-    memory: { fullOwner: () => undefined, level: "ample" },
+    memory: { fullOwner: () => undefined, isTight: () => false, level: "ample" },
     use: (feature: Feature) => features.get(feature),
     ...more,
   } as unknown as Runtime;

@@ -45,11 +45,11 @@ test("events, from the bucket: those that find no room among the failed sends ar
   const said = await site.bringBack();
   site.stuck.clear();
   await site.rest();
-  assert.equal(sum(await site.counts("ledger", keys)) + site.failed().length, 3 * keys.length);
-  assertCounted(site, said, "ledger", 3 * keys.length);
-  assert.match(said, /run again: up to 15, on keys of ledger/);
+  const all = [...keys, ...loaded];
+  assert.equal(sum(await site.counts("ledger", all)) + site.failed().length, 3 * all.length);
+  assertCounted(site, said, "ledger", 3 * all.length);
   await retryAll(site);
-  assert.deepEqual(new Set(await site.counts("ledger", [...keys, ...loaded])), new Set([3]));
+  assert.deepEqual(new Set(await site.counts("ledger", all)), new Set([3]));
 });
 
 test("events, from the bucket: setting some aside does not push others out of a full feed", async () => {

@@ -5,7 +5,7 @@ import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
 import { untoldSendMs } from "../../../src/runtime/turns/retention.ts";
-import { idempotencyKeyMsMin } from "../../../src/state/envelope/day-records.ts";
+import { idempotencyKeyMs } from "../../../src/state/envelope/day-records.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { TurnStage, type CallDetails } from "../../support/turn-stage.ts";
 
@@ -176,7 +176,7 @@ test("results are kept until the end of their call, and of those that may be mad
       )[0]!;
   };
   assert.equal(until({}), 1_000);
-  assert.equal(until({ caller: "order-7", number: 0 }), 1_000 + idempotencyKeyMsMin);
+  assert.equal(until({ caller: "order-7", number: 0 }), 1_000 + idempotencyKeyMs);
   const send = { caller: "@7:shop/main", number: 2_048, received: 2_048 };
   assert.equal(until({ ...send, outbox: true }), 1_000 + untoldSendMs);
 });
