@@ -157,7 +157,6 @@ test("a key that is full in every way survives a restart, a join, a backup and a
     for (const name of names) await start(name);
     await until("all have joined", patienceMs, () => whyBusy(running) === undefined);
     await state("restore", "backup");
-    await running[0]!.bucket.resume();
     for (const node of running) assert.deepEqual(await contentsAt(node), expected);
     await stopAll();
   }

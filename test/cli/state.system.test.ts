@@ -272,7 +272,7 @@ test("a backup to standard output is restored with its sends, once, also if that
     const counts = (await resultOf(to, "restore", "piped", "--resume")) as Counts;
     assert.deepEqual([counts.written, counts.same, counts.later], [written, 2 - written, 0]);
     assert.equal(await to.bucket.resume(), written === 1);
-    await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
+    await until("all are delivered", patienceMs, () => whyBusy([to]) === undefined);
     assert.deepEqual([await sent(), await passed()], [2, 3]);
   }
 });
@@ -295,7 +295,7 @@ test("bad lines in a backup are reported once, and keep out no other key", async
     const { written, same, failed } = JSON.parse(stdout) as Counts & { failed: number };
     assert.deepEqual([how, written + same, failed], [1, 2, 3], stdout);
     await to.bucket.resume();
-    await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
+    await until("all are delivered", patienceMs, () => whyBusy([to]) === undefined);
     assert.deepEqual([await sent(), await passed()], [2, 3]);
   }
 });
