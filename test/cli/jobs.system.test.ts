@@ -96,7 +96,7 @@ test("an interrupted job is resumed, but only with its own id, input and keys", 
   assert.equal((await slow.ended).how, 1);
   assert.match(slow.output, /not finished: interrupted/);
   for (const key of keys) await node.get("account", `new-${key}`).add(1);
-  assert.match(await run("each account add 10"), new RegExp(`^1: .*not finished.*${resume!};`));
+  assert.match(await run("each account add 10"), new RegExp(`^1: .*not finished.*${resume};`));
   assert.match(await run(`each account add 20 ${resume}`), /^1: .*another job/);
   assert.match(await run(`each account add 10 ${resume}`), /^0: .*has run on 20 keys/s);
   assert.deepEqual(new Set(await euros()), new Set([11]));

@@ -41,7 +41,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const way = `repeat the command within 24 hours of its start, with --resume ${plan.id}`;
   if (!job.isDryRun && !(await hasListed(listKeys(cluster, job, plan), terminal)))
     return exitCodes.failed;
-  if (!job.isDryRun && resume === undefined)
+  if (resume === undefined)
     await noteStage(cluster, job, plan, force === true ? "begin?force" : "begin");
   // The id comes before any handler runs, because this process may be killed.
   if (!job.isDryRun) terminal.result({ id: plan.id }, () => `If this is interrupted, ${way}`);
@@ -53,7 +53,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result({ function: functionName, ...report }, () =>
     [`${handler} ${outcome}`, ...troubleLines(report)].join("\n"),
   );
-  if (isComplete(report) && !job.isDryRun) await noteStage(cluster, job, plan, "finish");
+  if (isComplete(report)) await noteStage(cluster, job, plan, "finish");
   if (isComplete(report)) return exitCodes.ok;
   if (!job.isDryRun) terminal.comment(`To run it on the remaining keys only, ${way}`);
   return exitCodes.failed;

@@ -64,14 +64,15 @@ export function listKeys(cluster: Cluster, job: Job, { id }: JobPlan): Promise<u
 }
 
 /** Tells the cluster that a job begins or has finished, so that it can refuse to repeat an unfinished one. */
-export function noteStage(
+export async function noteStage(
   cluster: Cluster,
   job: Job,
   { id }: JobPlan,
   stage: "begin" | "begin?force" | "finish",
-): Promise<unknown> {
+): Promise<void> {
+  if (job.isDryRun) return;
   const body = JSON.stringify({ ...job, id });
-  return patiently(cluster, () => cluster.next().send(`job/${stage}`, body));
+  await patiently(cluster, () => cluster.next().send(`job/${stage}`, body));
 }
 
 export class JobRun {

@@ -31,7 +31,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const flags = await withReplaceTime(given, cluster, terminal);
   const page = pageOf(flags, versions);
   const report = new ImportReport(flags, rows?.header?.text);
-  if (flags.timers === false) await pauseForImport(cluster, dryRun);
+  await pauseIfAsked(flags, cluster, terminal);
   if (flags.prune === true) report.pruned = await prune(flags, cluster, terminal);
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { admits, refused, warned } = report;
@@ -57,20 +57,25 @@ export const run: RunVerb = async (invocation, terminal) => {
   });
   report.tell(counts, terminal);
   if (rows !== undefined) explainRows(rows, report.laterCount, terminal);
-  if (flags.timers === false && !dryRun)
-    terminal.comment(`The cluster is paused: its ${heldWork} wait for latticework resume.`);
   const real = wordsOf(confirmed(given, rows));
   terminal.next([...(dryRun && !report.hasFailures ? real : ["status"]), ...nodes]);
   return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
 
-/** @throws UsageError if the cluster is in use */
-async function pauseForImport(cluster: Cluster, isDryRun: boolean): Promise<void> {
-  if (await pauseCluster(cluster, isDryRun ? { "dry-run": "" } : {})) return;
-  throw new UsageError(
-    "--no-timers pauses the whole cluster, so it needs one that is empty or paused, and this one has keys: " +
-      'import without the flag, and first remove "timers" and "expiresAt" from the lines if you do not want them',
-  );
+/** Pauses the cluster for `--no-timers`. @throws UsageError if it is in use */
+async function pauseIfAsked(
+  { timers, dryRun = false }: ImportFlags,
+  cluster: Cluster,
+  terminal: Terminal,
+): Promise<void> {
+  if (timers !== false) return;
+  if (!(await pauseCluster(cluster, dryRun ? { "dry-run": "" } : {})))
+    throw new UsageError(
+      "--no-timers pauses the whole cluster, so it needs one that is empty or paused, and this one has keys: " +
+        'import without the flag, and first remove "timers" and "expiresAt" from the lines if you do not want them',
+    );
+  if (!dryRun)
+    terminal.comment(`The cluster is paused: its ${heldWork} wait for latticework resume.`);
 }
 
 /** Adds `--yes` if the import would ask for it, since its dry run has shown the warning. */

@@ -7,6 +7,7 @@ import { heldWork } from "../../views/bucket-views.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
+import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { openBackup } from "./backup-file.ts";
@@ -57,21 +58,29 @@ export const run: RunVerb = async (invocation, terminal) => {
     );
     refusals.tell(terminal, pasteable([...importing, "--replace"]));
     tellLeftOut(manifest, terminal);
-    if (!isFinished)
-      terminal.comment("The restore is not finished: fix the cause, then resume it.");
-    else if (isPaused)
-      terminal.comment(
-        `The cluster is paused: its ${heldWork} wait for latticework resume. They may repeat what the original has done since the backup.`,
-      );
-    const next = isFinished
-      ? [isPaused ? "resume" : "status"]
-      : ["state", "restore", from, "--resume"];
+    const next = adviseOnNext({ from, isFinished, isPaused }, terminal);
     terminal.next([...next, ...givenNode(invocation)]);
     return laterCount + failedCount === 0 ? exitCodes.ok : exitCodes.failed;
   } finally {
     await backup.close();
   }
 };
+
+/** Says what is left to do, and returns the command for it. */
+function adviseOnNext(
+  { from, isFinished, isPaused }: { from: string; isFinished: boolean; isPaused: boolean },
+  terminal: Terminal,
+): string[] {
+  if (!isFinished) {
+    terminal.comment("The restore is not finished: fix the cause, then resume it.");
+    return ["state", "restore", from, "--resume"];
+  }
+  if (!isPaused) return ["status"];
+  terminal.comment(
+    `The cluster is paused: its ${heldWork} wait for latticework resume. They may repeat what the original has done since the backup.`,
+  );
+  return ["resume"];
+}
 
 function notEmpty(): UsageError {
   const way = "start an empty cluster, or add --resume to continue an interrupted restore";

@@ -326,10 +326,8 @@ class Execution {
         if (this.#hasFailed) return never();
       }
       this.#trace.noteAsked(name, isOuterWork);
-      if (!isOutcome(record) && (this.#trace.isBehind || this.#skipCheck))
-        await (this.#skipCheck ??= this.#checkForSkips());
-      if (record === undefined && this.#mustCheckPath)
-        await (this.#pathCheck ??= this.#checkPath(name));
+      const check = isOutcome(record) ? undefined : this.#checkBefore(name, record);
+      if (check !== undefined) await check;
       const outcome = isOutcome(record) ? record : await perform(record);
       await this.#order.admit(name, outcome);
       return outcome;
@@ -397,9 +395,13 @@ class Execution {
     throw new LatticeError("failed_precondition", message);
   }
 
-  get #mustCheckPath(): boolean {
-    if (this.#pathCheck !== undefined) return true;
-    return !this.#unreached.isEmpty && this.#replay.excused !== "all";
+  /** Returns the check that a step must pass before it begins or goes on, if there is one. */
+  #checkBefore(name: string, record: OpenStep | undefined): Promise<void> | undefined {
+    if (this.#trace.isBehind) this.#skipCheck ??= this.#checkForSkips();
+    if (record !== undefined) return this.#skipCheck;
+    if (!this.#unreached.isEmpty && this.#replay.excused !== "all")
+      this.#pathCheck ??= Promise.resolve(this.#skipCheck).then(() => this.#checkPath(name));
+    return this.#pathCheck ?? this.#skipCheck;
   }
 
   /** Stops the task as stuck if its code would begin the step `name` without reaching an older record. */

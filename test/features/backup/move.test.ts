@@ -92,6 +92,23 @@ test("unique values that are freed during a move stay taken in the new cluster, 
     await assert.rejects(to.done(to.member("eve").name(name)), { code: "already_exists" });
 });
 
+test("the last import of a move removes a timer that has ended without changing its key", async () => {
+  const club = await openClub();
+  await club.done(club.node().backups.pause(Infinity));
+  const line = {
+    function: "member",
+    key: "ann",
+    state: { count: 1 },
+    changedAt: "2000-01-01T00:00:00Z",
+  };
+  const timers = [{ id: "t", handler: "add", at: "2000-01-02T00:00:00Z" }];
+  await club.import(JSON.stringify({ ...line, timers }));
+  await club.import(JSON.stringify(line), lastImport);
+  await resume(club);
+  await club.time.sleep(30_000);
+  assert.equal(await club.done(club.member("ann").count()), 1);
+});
+
 test("a paused cluster gives the unique value of a pruned key to another", async () => {
   const [from, to] = [await openClub(), await openClub()];
   await from.done(from.member("ann").name("queen"));

@@ -36,7 +36,7 @@ async function open(ids = ["a"], bucket?: string) {
     ...bank,
     pay,
     /** Repeats a call, and returns whether it has run again. */
-    async runsAgain(...call: Parameters<typeof pay>): Promise<boolean> {
+    runsAgain: async (...call: Parameters<typeof pay>): Promise<boolean> => {
       const count = () => time.settled(at(call[1]?.key ?? "t").count());
       const before = await count();
       await pay(...call);
@@ -56,11 +56,8 @@ test("an idempotency key is remembered for a day, and then forgotten", async () 
 });
 
 test("an owner that is short of memory gives up the day on all copies, but not the first minutes", async () => {
-  const { time, cluster, node, pay, runsAgain, warnings, assertNoDefects } = await open([
-    "a",
-    "b",
-    "c",
-  ]);
+  const bank = await open(["a", "b", "c"]);
+  const { time, cluster, node, pay, runsAgain, warnings } = bank;
   const asWebhook = () => {
     const behalf = { principal: "webhook:shop", repeatsForMs: 30 * minuteMs };
     const handle = node().get<typeof till>("till", "t", behalf);
@@ -93,7 +90,7 @@ test("an owner that is short of memory gives up the day on all copies, but not t
   for (const id of ["later", "latest"]) await pay(id);
   await time.sleep(15 * minuteMs);
   assert.deepEqual([await runsAgain("later"), await runsAgain("old")], [false, true]);
-  assertNoDefects();
+  bank.assertNoDefects();
 });
 
 test("a key with too many gives up its oldest, and they never count towards a refusal", async () => {

@@ -137,7 +137,7 @@ const unhindered: Record<string, readonly [Work, Work?]> = {
   "a branch inside a step has outlasted that step": [
     async (task, step) => {
       const branch = () => task.sleep("pause", 2_000).then(() => step("late"));
-      await task.step("outer", () => Promise.race([branch(), null]));
+      await task.step("outer", () => Promise.race([branch(), Promise.resolve()]));
       await inTurn("go", "last")(task, step);
     },
   ],
