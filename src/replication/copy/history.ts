@@ -112,8 +112,10 @@ export class History<E extends ReplicatedEntity<E>> {
     for (const [name, recent] of this.#recent ?? []) {
       const commits = recent.after(from);
       if (commits === undefined) continue;
+      const bytes = commits.reduce((sum, { delta }) => sum + delta.length, 0);
+      if (bytes > recentLimits.bytesMax) continue;
       missed.set(name, commits);
-      for (const { delta } of commits) room -= delta.length;
+      room -= bytes;
       if (room < 0) break;
     }
     return missed;
@@ -132,13 +134,16 @@ export class History<E extends ReplicatedEntity<E>> {
   noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
     const tableBytes = slot.committed?.tableBytes ?? 0;
     this.watcher?.changed(name, slot, tableBytes, commit);
-    if (tableBytes < recentLimits.tableBytesMin) {
+    // Like rows, day records make an image large although little of it changes.
+    const dayBytes = slot.committed?.dayBytes ?? 0;
+    const bytes = tableBytes + dayBytes;
+    if (bytes < recentLimits.tableBytesMin) {
       this.#recent?.delete(name);
       return;
     }
-    this.tableBytesMax = Math.max(this.tableBytesMax, tableBytes);
+    this.tableBytesMax = Math.max(this.tableBytesMax, bytes);
     const recent = (this.#recent ??= new Map<EntityName, RecentCommits>()).get(name);
-    if (recent && commit && commit.kind !== "whole") recent.add(commit, slot, tableBytes);
+    if (recent && commit && commit.kind !== "whole") recent.add(commit, slot, tableBytes, dayBytes);
     else this.#recent.set(name, new RecentCommits(slot));
   }
 

@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
-import { idempotencyKeyMs, untoldSendMs } from "../../../src/runtime/turns/retention.ts";
+import { untoldSendMs } from "../../../src/runtime/turns/retention.ts";
+import { idempotencyKeyMs } from "../../../src/state/envelope/day-records.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { TurnStage, type CallDetails } from "../../support/turn-stage.ts";
 
