@@ -102,6 +102,7 @@ spec:
                   fieldPath: metadata.name
             - name: LATTICEWORK_ADVERTISE
               value: $(LATTICEWORK_ID).latticework.default.svc
+            # The name leads to every pod, this one included. Otherwise no pod would create the cluster.
             - name: LATTICEWORK_JOIN
               value: wss://latticework.default.svc:7400
             # More than half of the nodes: so many create the cluster, and it goes on with so many.

@@ -42,7 +42,9 @@ export interface NetworkOptions {
   /**
    * The addresses of other nodes, which are retried indefinitely: `ws://host:port`,
    * `wss://host:port` if they have a secret and are on other machines, or
-   * `dns+srv://_latticework._tcp.example.org`. A name may stand for several nodes.
+   * `dns+srv://_latticework._tcp.example.org`. A name may stand for several nodes. Without a
+   * bucket, the node creates a cluster only if the list includes itself, and more than half of the
+   * listed nodes are running and have none.
    * @default none: creates a cluster
    */
   readonly join?: readonly string[] | undefined;

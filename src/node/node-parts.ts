@@ -35,7 +35,7 @@ import { OutboxDelivery } from "../runtime/outbox/outbox-delivery.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
 import { FirstCopies } from "../runtime/cluster/first-copies.ts";
-import { GenerationFence } from "../runtime/cluster/generation.ts";
+import { GenerationFence, type GivingWay } from "../runtime/cluster/generation.ts";
 import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
 import { MinCopies } from "../runtime/cluster/min-copies.ts";
 import { Primaries } from "../runtime/cluster/primaries.ts";
@@ -82,6 +82,7 @@ export interface Wiring {
   clusterEvents(parts: NodeParts): ClusterEvents;
   partitionEvents(parts: NodeParts): PartitionEvents;
   diskEvents(parts: NodeParts): DiskEvents;
+  givingWay(parts: NodeParts): GivingWay;
 }
 
 export class NodeParts {
@@ -450,6 +451,7 @@ export class NodeParts {
   #makeLinks(): Links {
     const { platform, transport } = this.foundation;
     return new Links({
+      self: this.foundation.identity,
       platform,
       timers: this.scheduler,
       transport,
@@ -473,14 +475,14 @@ export class NodeParts {
   }
 
   #makeFence(): GenerationFence {
-    const { links, partitions, cluster } = this;
+    const { links, partitions } = this;
     const { platform, disk } = this.foundation;
-    const isAlone = (): boolean => cluster.members.size + cluster.unheard.size === 1;
     const resumed = (): void => {
       platform.logger.info("the copy is no longer held: its timers, tasks and sends now run");
       this.#announceAll();
     };
-    return new GenerationFence({ platform, disk, links, partitions, isAlone, resumed });
+    const givingWay = this.#wiring.givingWay(this);
+    return new GenerationFence({ platform, disk, links, partitions, resumed, ...givingWay });
   }
 
   #watchMemory(): MemoryPressureMonitor {
@@ -641,13 +643,14 @@ export class NodeParts {
   }
 
   #makeClients(): ClientSessions {
+    const [{ cluster }, { identity: node }] = [this.settings, this.foundation];
     return new ClientSessions({
       ...this.connectionServices,
       routes: this.routes,
       access: this.foundation.access,
       hooks: this.hooks,
       isOpen: () => this.isOpen,
-      welcome: (hello) => welcomeFor(this.#local(), hello),
+      welcome: (hello) => welcomeFor({ cluster, node, features: [] }, hello),
     });
   }
 
@@ -691,44 +694,37 @@ export class NodeParts {
   }
 
   #makeBootstrap(): Bootstrap {
-    const { platform, identity } = this.foundation;
+    const { platform, identity, transport, disk } = this.foundation;
     const { join, joinWaitMs, minNodes, cluster } = this.settings;
+    // A folder that has lost its copies still names the members, who may have theirs.
+    const known = disk?.owner?.members.map(({ address }) => address) ?? [];
     return new Bootstrap({
       platform,
       self: identity.id,
-      joinAddresses: join.filter((address) => address !== identity.address),
+      joinAddresses: join.length > 0 || known.length === 0 ? join : [identity.address, ...known],
+      resolve: transport.resolve?.bind(transport),
       joinWaitMs,
       minNodes,
+      links: this.links,
       aliveNodes: () => aliveNodes(this.cluster.members),
-      dial: (address) => this.links.dial(address),
-      isBeingJudged: () => this.links.isBeingJudged,
       isLinked: (node) => this.peers.hasSpoken(node),
+      knowsCluster: () => this.fence.genesis !== undefined,
+      claimsBucket: () => this.hooks.keeper?.claims === true,
       prepare: (genesis) => {
         const { partitions, foundation, hooks } = this;
         return hooks.keeper?.found(new FirstCopies(genesis, { ...foundation, partitions }));
       },
-      create: (genesis) => {
+      create: (genesis, quorum) => {
         platform.logger.info("created the cluster", { cluster, genesis });
-        this.#warnIfAlone();
+        this.fence.created(genesis);
         this.cluster.created();
-        this.minCopies.founding();
+        this.minCopies.founding(quorum);
         this.partitions.bootstrap(genesis);
       },
       giveUp: (error) => {
         this.foundation.fatal(error);
       },
     });
-  }
-
-  /** Logs a warning if the node has join addresses but found no other node there. */
-  #warnIfAlone(): void {
-    const { settings, foundation } = this;
-    const others = this.bootstrap.elsewhere;
-    if (others.length === 0 || aliveNodes(this.cluster.members).length > 1) return;
-    foundation.platform.logger.warn(
-      `none of ${others.join(", ")} answered in ${settings.joinWaitMs} ms: serving alone, and ` +
-        "joining when one does; start a node there or correct --join",
-    );
   }
 
   #local(): LocalIdentity {

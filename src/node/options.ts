@@ -171,7 +171,7 @@ export interface NodeSettings extends NetworkSettings, ServerlessSettings, Bucke
    * or the bucket applies.
    */
   readonly takesStoredCount: boolean;
-  /** How long a node with join addresses looks for others before it creates a cluster. */
+  /** How long a node that may create a cluster first waits for join addresses that are silent. */
   readonly joinWaitMs: number;
   /** How long `leave` may take before the node stops anyway. */
   readonly leaveBudgetMs: number;

@@ -71,8 +71,6 @@ export interface RoleChange {
   readonly serving: Serving;
   readonly term: Term | undefined;
   readonly primary: ProcessId;
-  /** The id of the cluster in which `term` counts (rule 20). */
-  readonly genesis: string;
 }
 
 /**

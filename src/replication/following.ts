@@ -12,7 +12,6 @@ import { basisFor, canInstall } from "./copy/images.ts";
 import type { Divergence } from "./effect.ts";
 import { flushFork } from "./forking.ts";
 import { endLeadership } from "./primary/leading.ts";
-import { sameGenesis } from "./election/meeting.ts";
 import { presentProcesses } from "./primary/owner-changes.ts";
 import { twoAreEnough } from "./owner-sets.ts";
 import type { PartitionState } from "./partition-state.ts";
@@ -38,7 +37,6 @@ export function onSnapshot(
   { term, copy: image }: Message<"snapshot">,
   now: number,
 ): void {
-  if (!sameGenesis(s, from, image, now)) return;
   s.see(term);
   if (answersStale(s, from, term)) return;
   if (compareTerms(term, s.promised) > 0) endLeadership(s, now);

@@ -3,6 +3,7 @@ import { assert } from "../model/assert.ts";
 import { compareTerms, epochOf, sameTerm } from "../model/term.ts";
 import type { Copy } from "./copy/copy.ts";
 import type { PartitionState } from "./partition-state.ts";
+import type { PartitionMessage } from "../wire/replication-messages.ts";
 
 export function checkState({ copy, promised, leadership, election }: PartitionState): void {
   if (leadership !== undefined) {
@@ -27,4 +28,13 @@ function checkLog(copy: Copy): void {
   assert(least <= copy.position + 1, "rule 3: the log ends at the copy's position");
   for (const [slot, count] of pending)
     assert(slot.pending === count, "a key knows how many of its commits are in the log");
+}
+
+/** Asserts that a message does not come from another cluster, with which the driver never links. */
+export function checkGenesis({ genesis }: PartitionState, message: PartitionMessage): void {
+  let theirs = "";
+  if ("standing" in message) theirs = message.standing.genesis;
+  else if (message.type === "snapshot") theirs = message.copy.genesis;
+  else if (message.type === "prepare") theirs = message.genesis;
+  assert(genesis === "" || theirs === "" || theirs === genesis, "rule 20: clusters never mix");
 }

@@ -39,10 +39,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
 
   /** The id of the cluster bootstrap that began this partition's history; "" while unknown. */
   genesis = "";
-  /**
-   * The highest term that this process has promised or followed. It never decreases, unless the
-   * process joins a separately bootstrapped cluster (rules 1 and 20).
-   */
+  /** The highest term that this process has promised or followed. It never decreases (rule 1). */
   promised: Term | undefined;
   /**
    * The highest term number seen anywhere. It never decreases, and each election picks a number

@@ -37,23 +37,21 @@ export function refound(
   moveOwners(s, now);
 }
 
-/** Whether a message shows that this cluster has begun the partition anew since this copy was made. */
-export function isOfLaterEpoch({ copy, genesis }: PartitionState, message: PartitionMessage) {
+/** Whether a message shows that the cluster has begun the partition anew since this copy was made. */
+export function isOfLaterEpoch({ copy }: PartitionState, message: PartitionMessage) {
   if (copy === undefined) return false;
   const own = epochOf(copy.synced);
   switch (message.type) {
     case "hello":
     case "stale":
     case "refuse":
-      return message.standing.genesis === genesis && epochOf(message.standing.promised) > own;
+      return epochOf(message.standing.promised) > own;
     case "snapshot":
-      return message.copy.genesis === genesis && epochOf(message.term) > own;
     case "prepare":
-      return message.genesis === genesis && epochOf(message.term) > own;
     case "removed":
       return epochOf(message.term) > own;
     default:
-      // Other messages do not name their cluster, and none of them replaces a copy.
+      // None of the other messages replaces a copy.
       return false;
   }
 }

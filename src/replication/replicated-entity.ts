@@ -40,7 +40,7 @@ export interface ReplicatedEntity<Self> {
   readonly incarnation: number;
   /** Applies one commit. Returns false if the entity already contained it. */
   apply(commit: Commit): boolean;
-  /** Merges a whole encoded entity into this one (rule 20). Returns false if that added nothing. */
+  /** Merges a whole encoded entity into this one. Returns false if that added nothing. */
   join(image: Chunked): boolean;
   /**
    * Adapts a commit that was made without a majority, if the data that it changed has since been

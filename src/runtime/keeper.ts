@@ -10,6 +10,8 @@ import type { RefusedMessage } from "../wire/messages.ts";
 export interface Keeper {
   /** The feature strings that it adds to the node's handshakes. */
   readonly features: readonly string[];
+  /** Whether `found` makes a claim that only one cluster can hold, and so rules out a second one. */
+  readonly claims: boolean;
   /** Whether this node may ask a cluster that it cannot join to hand its state over. */
   readonly takesOver: boolean;
   /** Returns a refusal if this node must not link with one that states these feature strings. */

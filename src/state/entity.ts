@@ -47,7 +47,6 @@ import { performCommit } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
 import { ParkedSends } from "./envelope/parked-sends.ts";
 import { Postponed } from "./postponed.ts";
-import { refittedCopy } from "./documents/refit.ts";
 import { hasExactStamp } from "./envelope/code-version.ts";
 import { refitted } from "./forks/refit-commit.ts";
 import { TaskRecords } from "./envelope/task-records.ts";
@@ -214,11 +213,7 @@ export class Entity implements EntityParts {
    * Adapts a commit made in degraded service to what has happened to the entity since. Returns the
    * new delta, or `undefined` if the commit is to be applied unchanged.
    */
-  refit(
-    commit: CommitLike & { readonly kind?: string; readonly chunks?: Chunked },
-  ): Chunked | undefined {
-    if (commit.kind === "whole")
-      return refittedCopy(this, commit.writer, commit.chunks ?? commit.delta);
+  refit(commit: CommitLike): Chunked | undefined {
     return refitted(this, commit);
   }
 
@@ -229,9 +224,9 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Merges in an encoded copy from a separately bootstrapped cluster, and returns whether it had
-   * anything new. The entity then stops pruning old writers from its version vector, because
-   * further copies from that cluster may refer to them.
+   * Merges in the encoded entity of a `whole` commit, and returns whether it had anything new. The
+   * entity then stops pruning old writers from its version vector. The logs of earlier releases
+   * also hold such commits from merged clusters, whose further copies may refer to those writers.
    * @throws LatticeError `incompatible` if `image` was not made by `encode`
    */
   join(image: Chunked): boolean {

@@ -67,9 +67,8 @@ export interface StartOptions {
   /** The seed nodes to join through. If empty, the starting node creates a new cluster. */
   readonly join: readonly NodeId[];
   /**
-   * If set, a cluster is created once this many nodes see each other and none of them belongs to a
-   * cluster. If unset, a joining node waits indefinitely for an existing cluster, so that it never
-   * creates a second one.
+   * The node's `minNodes`. If it is unset, a node with a bucket and nodes to join never claims the
+   * bucket for a new cluster.
    */
   readonly createWith?: number;
   /**
@@ -324,7 +323,7 @@ export class SimulatedCluster {
       ...(createWith === undefined ? {} : { minNodes: createWith }),
     });
     const { partitionCount } = this;
-    const waits = join.length > 0 && createWith === undefined;
+    const waits = bucket !== undefined && join.length > 0 && createWith === undefined;
     return {
       ...checked,
       partitionCount,

@@ -33,6 +33,7 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   membership: 48,
   replication: 49,
   disk: 50,
+  candidacy: 51,
   generation: 52,
   behind: 53,
   padding: 54,

@@ -40,6 +40,7 @@ export type Message =
   | SyncedMessage
   | DiskMessage
   | GenerationMessage
+  | CandidacyMessage
   | { readonly type: "membership"; readonly message: MembershipMessage }
   | {
       readonly type: "replication";
@@ -85,11 +86,17 @@ export interface Generation {
 }
 
 /**
- * Announces that the sender's cluster was restored from a backup or an export. It is sent on each
- * new link, and on all links when the node learns of the restore.
+ * Names the sender's cluster. It is the first message on each new link, and is sent on all links
+ * when it changes. `restoredAt` is 0 if the cluster has no generation.
  */
 export interface GenerationMessage extends Generation {
   readonly type: "generation";
+}
+
+/** Tells whether the sender, which has no cluster yet, is allowed to create one. */
+export interface CandidacyMessage {
+  readonly type: "candidacy";
+  readonly isCandidate: boolean;
 }
 
 export type ChannelName = "control" | "data" | "bulk";
@@ -173,7 +180,9 @@ export type RefusalCode =
   | "not_ready"
   | "overloaded"
   | "malformed"
-  | "unauthenticated";
+  | "unauthenticated"
+  | "other_cluster"
+  | "older_cluster";
 
 /** Rejects a connection's handshake. The sender then closes the connection. */
 export interface RefusedMessage {
@@ -374,8 +383,6 @@ export interface PrimariesMessage {
   readonly entries: readonly {
     readonly partition: PartitionId;
     readonly term: number;
-    /** The id of the cluster whose term this is. */
-    readonly genesis?: string;
   }[];
 }
 

@@ -61,10 +61,7 @@ export interface Standing {
   readonly owners: readonly ProcessId[];
   /** The process that the sender believes to be the primary, possibly itself; "" if unknown. */
   readonly primary: ProcessId;
-  /**
-   * The id of the cluster in which this partition's history began. When two separately created
-   * clusters meet, the history with the smaller id wins (rule 20 of `replication/README.md`).
-   */
+  /** The id of the cluster in which this partition's history began; "" while unknown. */
   readonly genesis: string;
 }
 
@@ -92,7 +89,7 @@ export interface Commit {
 /**
  * The kinds of special commit (the rules are in `replication/README.md`):
  * - `begin`: a replica serving without a majority creates an entity that its copy did not hold;
- * - `whole`: a whole entity to merge, from a separately created cluster (rule 20), or with the rows of a large import;
+ * - `whole`: a whole entity to merge, with the rows of a large import;
  * - `reap`: an entity that was deleted long ago is removed permanently;
  * - `transaction`: an atomic group of commits to several entities (rule 32). A log stores the
  *   individual commits rather than the group;
@@ -121,11 +118,7 @@ export type PartitionMessage =
        * disks (rule 28 of `replication/README.md`).
        */
       readonly leap: boolean;
-      /**
-       * The id of the cluster in which the candidate's history began. A voter whose own `genesis`
-       * is smaller replies `hello` instead of voting, because its history takes precedence (rule 20
-       * of `replication/README.md`).
-       */
+      /** The id of the cluster in which the candidate's history began. */
       readonly genesis: string;
     }
   | {
@@ -311,8 +304,7 @@ export interface CopyImage {
 export type ImageMessage = Extract<PartitionMessage, { readonly type: "snapshot" | "copy" }>;
 
 /** A message that may be sent in pieces, because it can carry whole entities. */
-export type LongMessage =
-  ImageMessage | Extract<PartitionMessage, { readonly type: "delta" | "forked" }>;
+export type LongMessage = ImageMessage | Extract<PartitionMessage, { readonly type: "delta" }>;
 
 /** One piece of a long message, which is usually a partition snapshot. */
 export interface ImagePiece {

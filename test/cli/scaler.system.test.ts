@@ -125,6 +125,16 @@ test("each node has a port, an id and a folder of its own, and the machine as it
     assert.throws(() => new ScalePlan({ ...flags, ...each }, 8), UsageError);
 });
 
+test("only the first node may create a cluster, and other machines count as the operator has listed them", () => {
+  const [first, second, other] = ["ws://127.0.0.1:7400", "ws://127.0.0.1:7401", "ws://other:7400"];
+  const listsOf = (join: string[]) => {
+    const plan = new ScalePlan({ ...flags, join }, 8);
+    return [plan.flagsOf(1, [2]).join, plan.flagsOf(2, [1]).join];
+  };
+  assert.deepEqual(listsOf([]), [[first, second], [first]]);
+  assert.deepEqual(listsOf([other]), [[other], [first, other]]);
+});
+
 test("ranges and durations are read as written, and any other text is refused", () => {
   const count = fc.integer({ min: 1, max: 9_999 });
   fc.assert(

@@ -212,12 +212,13 @@ test("a cluster that is filled by a backup or an export refuses its source", asy
     ["export", "import"],
   ] as const) {
     const { from, to } = await withSends(t);
-    const refusal = () => to.parts.fence.refuse(from.identity, from.parts.fence.features)?.code;
     const file = `fenced-${out}`;
     await resultOf(from, out, file);
-    assert.equal(refusal(), undefined);
     await resultOf(to, back, file);
-    assert.equal(refusal(), "cluster_mismatch", file);
+    // A founder would give way to an older cluster that counts it as a member.
+    assert.equal(to.parts.fence.features.includes("founder"), false, file);
+    const refused = to.parts.fence.refuse(from.identity, from.parts.fence.features);
+    assert.equal(refused?.code, "other_cluster", file);
   }
 });
 

@@ -38,7 +38,7 @@ async function startCluster(shown?: readonly string[]) {
   const nodes = await Promise.all(
     ports.map((port, at) =>
       launchInspectable(
-        { ...options, listen: { port }, advertise: addresses[at], join: [addresses[1 - at]!] },
+        { ...options, listen: { port }, advertise: addresses[at], join: addresses },
         { ways, partitionCount: 16 },
       ),
     ),

@@ -20,7 +20,6 @@ test("a handover that is given up is no takeover: a term counts once", async () 
       serving,
       term,
       primary: parts.self,
-      genesis: "",
     });
     return life.node!.status().counters.takeovers;
   };

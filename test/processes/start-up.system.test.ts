@@ -156,13 +156,14 @@ test("an old Node", async () => {
   assert.match(said(ended), /needs Node\.js 20\.19\.0 or newer and this is 18\.20\.4/);
 });
 
-test("a dead join address: the node serves alone, says so, and joins who comes there", async () => {
-  const [port = 0] = await pickPorts(1);
+test("a dead join address: the node waits, and joins who comes there", async () => {
+  const [port = 0, own = 0] = await pickPorts(2);
   const address = `ws://127.0.0.1:${port}`;
-  const node = await start("--port", "0", "--join", address);
-  assert.equal((await node.status()).ready, true);
-  assert.match(node.output, new RegExp(`none of ${address} answered.*--join`));
+  const starting = start("--port", String(own), "--join", address);
+  const readiness = () => fetch(`http://127.0.0.1:${own}/healthz/ready`).catch(() => undefined);
+  await until("it listens", patienceMs, async () => (await readiness())?.status === 503);
   const late = await start("--port", String(port));
+  const node = await starting;
   await until("both have met", patienceMs, async () => {
     const all = await Promise.all([node.status(), late.status()]);
     return all.every(({ members }) => members.filter(({ linked }) => linked).length === 2);
@@ -179,7 +180,7 @@ test("its own address among the join addresses, in two ways: it is left out", as
   );
   const { ready, members } = await node.status();
   assert.deepEqual([ready, members.length], [true, 1]);
-  assert.doesNotMatch(node.output, /answered in/, "it waited for others");
+  assert.doesNotMatch(node.output, /waiting for a cluster/, "it waited for others");
 });
 
 slowTest(

@@ -419,45 +419,6 @@ test("a removed owner that will get no snapshot still delivers the first runs th
   assert.deepEqual(mesh.committed(b), ["answered"]);
 });
 
-test("of two geneses the smaller id wins, the other's copies are merged (rule 20)", () => {
-  const mesh = new Mesh(["a", "b"]);
-  const a = mesh.start("a", "g1");
-  const b = mesh.start("b", "g2");
-  mesh.cut(a, b);
-  mesh.commit(a, "of a");
-  mesh.commit(b, "of b");
-  mesh.pass(100);
-  mesh.heal(a, b);
-  mesh.pass(3000);
-  assert.equal(mesh.at(b).role, "follower");
-  assert.deepEqual(mesh.committed(a), ["of a", "of b"]);
-  assert.deepEqual(mesh.committed(b), ["of a", "of b"]);
-  assert.equal(mesh.at(b).forkCommits, 0);
-});
-
-test("what a process did without a majority of another genesis comes with what it did it to (rule 20)", () => {
-  const mesh = new Mesh(["b", "c", "a"]);
-  const a = mesh.start("a", "g1");
-  const b = mesh.start("b", "g2");
-  const c = mesh.start("c");
-  for (const other of [b, c]) mesh.cuts.add(`${a}>${other}`).add(`${other}>${a}`);
-  mesh.look();
-  mesh.pass(100);
-  mesh.commit(b, "of b");
-  mesh.deliver();
-  mesh.pass(100);
-  assert.deepEqual(mesh.committed(c), ["of b"]);
-  mesh.cut(b, c);
-  mesh.pass(6000);
-  assert.equal(mesh.at(c).serving, "degraded");
-  mesh.commit(c, "forked");
-  mesh.heal(a, c);
-  mesh.pass(3000);
-  assert.deepEqual(mesh.committed(a), ["forked", "of b"]);
-  const refused = mesh.effects.filter(({ effect }) => effect.type === "fork-refused");
-  assert.deepEqual(refused, []);
-});
-
 test("the first owner of the table gets the role back 30 s after it joined (rule 11)", () => {
   const { mesh, a, b } = trio();
   mesh.commit(a, "x");

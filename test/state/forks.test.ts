@@ -168,18 +168,3 @@ for (const [what, [minority, majority, fields]] of Object.entries(splits)) {
     assert.deepEqual(found, fields);
   });
 }
-
-test("copies of two clusters conflict where both wrote, and only at the first merge", () => {
-  const [ours, theirs] = [new Stream(32), new Stream(32, 2 ** 45)];
-  for (const side of [ours, theirs]) for (const run of [write, row, combine]) side.turn(run);
-  const whole = {
-    entity: name,
-    writer: 1,
-    sequence: 1,
-    kind: "whole",
-    delta: theirs.primary.encode(),
-  };
-  assert.deepEqual(conflictsOf(ours.primary, whole), ["table", "register"]);
-  ours.primary.join(whole.delta);
-  assert.deepEqual(conflictsOf(ours.primary, whole), []);
-});

@@ -255,6 +255,7 @@ function flagsOf({ flags, seen }: Omit<MessageOf<"reply">, "type">): number {
 
 const fields: Fields = {
   disk: plain({ state: fc.constantFrom("none", "works", "fails"), lives: listOf(count) }),
+  candidacy: plain({ isCandidate: fc.boolean() }),
   behind: plain({ isBehind: fc.boolean() }),
   padding: plain({ bytes: fc.uint8Array() }),
   generation: plain({ genesis: name, restoredAt: count, heldAt: count }),
@@ -353,7 +354,7 @@ const fields: Fields = {
     { functions: listOf(plain(listing)) },
   ),
   primaries: plain({
-    entries: listOf(record({ partition: count, term: count }, { genesis: name })),
+    entries: listOf(plain({ partition: count, term: count })),
   }),
   watch: record<Omit<MessageOf<"watch">, "type">>(
     {

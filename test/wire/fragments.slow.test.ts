@@ -29,7 +29,7 @@ test("fragments are neither sent to nor taken from clients", () => {
   }
 });
 
-slowTest("clusters merge although each has a key that is larger than a frame", async () => {
+slowTest("a node joins although a key is larger than a frame", async () => {
   const sender = defineFunction({
     state: {},
     handlers: {
@@ -44,23 +44,16 @@ slowTest("clusters merge although each has a key that is larger than a frame", a
     verifyFrames: false,
   });
   const { time } = cluster;
-  cluster.network.split(["a"], ["b"]);
-  for (const id of ["a", "b"]) {
-    const life = cluster.start(id, { join: ["a", "b"], createWith: 1 });
-    await time.sleep(20_000);
-    for (let count = 0; count < 18; count++) {
-      await time.settled(life.node!.get<typeof sender>("sender", id).send());
-      await time.sleep(100);
-    }
+  const life = cluster.start("a", { join: [] });
+  await time.sleep(1_000);
+  for (let count = 0; count < 18; count++) {
+    await time.settled(life.node!.get<typeof sender>("sender", "a").send());
+    await time.sleep(100);
   }
-  cluster.network.heal();
+  cluster.start("b", { join: ["a"] });
   await time.sleep(60_000);
   const counts = cluster
     .running()
-    .flatMap(({ parts }) =>
-      ["sender/a", "sender/b"].map(
-        (name) => parts.partitions.replica(0)?.glance(name)?.outbox.failed.length,
-      ),
-    );
-  assert.deepEqual(counts, [18, 18, 18, 18]);
+    .map(({ parts }) => parts.partitions.replica(0)?.glance("sender/a")?.outbox.failed.length);
+  assert.deepEqual(counts, [18, 18]);
 });

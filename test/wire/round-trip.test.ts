@@ -233,6 +233,7 @@ test("every message keeps its number", () => {
     membership: 48,
     replication: 49,
     disk: 50,
+    candidacy: 51,
     generation: 52,
     behind: 53,
     padding: 54,

@@ -158,8 +158,10 @@ export class Supervisor implements WatchedNodes {
     const isResuming = this.#phase === "running" ? this.#plan.hasDisks : this.#plan.isResumed;
     for (const slot of this.#slots) {
       if (slot.process !== undefined || slot.fate !== "restarts") continue;
-      const others = this.#slots.filter((other) => other !== slot);
-      if (isResuming) this.#launch(slot, others.map(addressOf));
+      // If all folders are empty, the first node creates the cluster, so its list leads to itself.
+      const mayCreate = slot === this.#slots[0] && this.#plan.join.length === 0;
+      const listed = this.#slots.filter((each) => each !== slot || mayCreate);
+      if (isResuming) this.#launch(slot, listed.map(addressOf));
       else if (serving.length > 0 || !isAnyAlive()) this.#launch(slot, serving);
     }
     if (this.#phase === "running") writeDevRecord(this.#slots.map(addressOf), serving);
@@ -190,6 +192,10 @@ export class Supervisor implements WatchedNodes {
     this.#tend();
   }
 
+  get #endsWithLastNode(): boolean {
+    return !this.#plan.hasDisks && this.#plan.join.length === 0;
+  }
+
   #ended(slot: Slot, how: Ending): void {
     const { isDrained, wasReplaced } = slot.process!;
     slot.wasReplaced = wasReplaced;
@@ -207,6 +213,9 @@ export class Supervisor implements WatchedNodes {
       slot.fate = isDrained ? "drained" : isInVain ? "waits" : "restarts";
       this.#events.ended(addressOf(slot), how, slot.fate, isLast);
       if (this.#slots.every(({ fate }) => fate === "drained")) this.kill();
+      // Nodes that are still starting would wait forever for the cluster that has just ended.
+      else if (slot.ready !== undefined && isLast && this.#endsWithLastNode)
+        for (const { process } of this.#slots) process?.kill();
     }
     this.#tend();
   }

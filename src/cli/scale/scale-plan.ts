@@ -63,16 +63,27 @@ export class ScalePlan {
   }
 
   flagsOf(number: number, siblings: readonly number[]): NodeFlags {
-    const { id, zone = hostname(), join = [] } = this.#flags;
+    const { id, zone = hostname() } = this.#flags;
     return {
       ...this.#flags,
       zone,
       port: String(this.#portOf(number)),
       id: number === 1 || id === undefined ? id : `${id}-${number}`,
       dataDir: this.dataDirOf(number),
-      join: [...siblings.map((sibling) => this.#addressOf(sibling)), ...join],
+      join: this.#joinOf(number, siblings),
       minNodes: String(Math.max(this.rules.min, this.rules.minNodes)),
     };
+  }
+
+  /**
+   * Only node 1 may create a cluster, so only its list leads to itself. With `--join`, it goes by that
+   * list alone, because the nodes of one machine must not outvote the other machines.
+   */
+  #joinOf(number: number, siblings: readonly number[]): readonly string[] {
+    const { join = [] } = this.#flags;
+    const others = siblings.map((sibling) => this.#addressOf(sibling));
+    if (number !== 1) return [...others, ...join];
+    return join.length > 0 ? join : [this.#addressOf(1), ...others];
   }
 
   #portOf(number: number): number {

@@ -1,11 +1,11 @@
 /**
  * Gives a cluster a new identity (generation) before data from another cluster is loaded, so that
- * nodes of that other cluster cannot join it.
+ * none of its nodes gives way to that other cluster.
  */
 import { Patience, type Cluster } from "./cluster.ts";
 
 /**
- * Gives the cluster a new identity (generation), so that it refuses the nodes of the cluster whose
+ * Gives the cluster a new identity (generation), so that it never gives way to the cluster whose
  * data is being copied into it.
  */
 export async function beginGeneration(cluster: Cluster): Promise<void> {

@@ -93,6 +93,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     ...(founder && {
       keeper: {
         features: [founder.feature],
+        claims: buckets.own !== undefined,
         takesOver: buckets.own?.takeOver === true,
         refuse: (features) => {
           if (member?.isClosing === true || handover?.isDraining === true)

@@ -1,4 +1,4 @@
-/** Writes the copies of an earlier epoch to the data folder, before they are dropped (rule 35 of `replication/README.md`). */
+/** Writes the copies of an earlier epoch or an abandoned cluster to the data folder, before they are dropped (rules 20 and 35 of `replication/README.md`). */
 import { textEncoder } from "../../codec/utf8.ts";
 import { splitEntityName, type PartitionId } from "../../model/ids.ts";
 import type { Folder } from "../../platform/folder.ts";
@@ -47,7 +47,7 @@ export class SetAside {
     }
     if (this.#fileCount === 0) return undefined;
     return {
-      problem: `${path} holds the old keys of ${counted(this.#fileCount, "partition")} that the cluster has begun anew`,
+      problem: `${path} holds the old keys of ${counted(this.#fileCount, "partition")}, which the cluster does not have`,
       advice: "take what you need with latticework state import, then move the folder away",
     };
   }
@@ -128,7 +128,8 @@ export class SetAside {
     });
     await folder.syncFolder(folderName);
     const file = `${folder.path}/${path}${exportEnding}`;
-    const what = "the cluster has begun a partition anew, so this node's older copy is set aside";
+    const what =
+      "this node's copy of a partition is no part of the cluster's history, and is set aside";
     runtime.platform.logger.warn(what, { partition, file });
   }
 

@@ -18,7 +18,7 @@ export function misfitFindingsOf(reports: Survey<"misfits">): readonly Finding[]
   return [
     {
       ...(latest.agoMs < runningMs ? { isGood: false } : { isGood: true, isWarning: true }),
-      what: `nodes with other settings or another protocol are not in this cluster: ${names.slice(0, namedMax).join(", ")}${more}; ${told}`,
+      what: `nodes with other settings, another protocol or a cluster of their own are not in this cluster: ${names.slice(0, namedMax).join(", ")}${more}; ${told}`,
       advice:
         "restart them with this cluster's settings and version; if they have formed a cluster of their own, export its data first",
     },

@@ -7,7 +7,6 @@ import type { ClusterEvents } from "../../runtime/cluster/cluster-driver.ts";
 import { memberEvents } from "../../runtime/diagnostics/member-events.ts";
 import { movedCount } from "../../runtime/diagnostics/moved-count.ts";
 import type { NodeParts } from "../node-parts.ts";
-import { askForLeads } from "./ask-for-leads.ts";
 
 export function clusterEvents(parts: NodeParts): ClusterEvents {
   return {
@@ -16,10 +15,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.silentLinks.wake();
       parts.noteMembers();
       parts.partitions.peersChanged();
-      if (parts.routes.memberChanged(member, previous)) {
-        parts.clients.tableChanged();
-        askForLeads(parts);
-      }
+      if (parts.routes.memberChanged(member, previous)) parts.clients.tableChanged();
       for (const event of memberEvents(member, previous)) parts.events.tell(event);
     },
     linkDoubtful: (node) => {

@@ -6,7 +6,6 @@ import { RefusalLog } from "../../runtime/links/refusal-log.ts";
 import { unansweredRedialMs } from "../../runtime/partitions/peer-status-table.ts";
 import { stopAllAdvice } from "../../wire/agreement.ts";
 import type { NodeParts } from "../node-parts.ts";
-import { askForLeads } from "./ask-for-leads.ts";
 import { receive } from "./node-messages.ts";
 
 /** The refusal codes which mean that two nodes cannot form a cluster. */
@@ -17,6 +16,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
     linkUp: (peer) => {
       parts.wasLinked = true;
       parts.fence.linkUp(peer.id);
+      parts.bootstrap.linkUp(peer.id);
       // A linked node never rebuilds its parts with a higher boot id, so it will not restore its
       // copies again.
       parts.foundation.disk?.releaseRestored();
@@ -33,7 +33,6 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.hooks.tellNode({ type: "linked", node: peer.id });
       parts.partitions.linkUp(processId(peer.id, peer.boot));
       parts.calls.waiting.changedAll();
-      if (isNew) askForLeads(parts);
     },
     linkDown: (peer) => {
       const process = processId(peer.id, peer.boot);
@@ -96,7 +95,8 @@ function refusalEvents(
         parts.foundation.fatal(new LatticeError("failed_precondition", message));
       } else if (code === "leaving" || code === "same_node") {
         logger.debug("a handshake was refused", { address, code, message });
-        if (code === "same_node") parts.bootstrap.isSelf(address);
+      } else if (code === "older_cluster") {
+        parts.fence.metOlder(address);
       } else {
         refusals.warn("a handshake was refused", address, { address, code, message });
         // A takeover needs no link, because it goes through the bucket.

@@ -42,7 +42,10 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       parts.partitions.peersChanged();
       return;
     case "generation":
-      parts.fence.heard(message);
+      parts.fence.heard(peer.id, message);
+      return;
+    case "candidacy":
+      parts.bootstrap.heard(peer.id, message);
       return;
     case "memory":
       parts.memory.heard(peer.id, message);

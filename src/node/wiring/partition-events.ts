@@ -82,18 +82,18 @@ function reportFork(parts: NodeParts, partition: PartitionId, news: ForkNews): v
 }
 
 function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChange): void {
-  const { serving, term, primary, genesis } = change;
+  const { serving, term, primary } = change;
   parts.roleChanges.roleChanged(partition, change);
   if (serving === "primary" && term !== undefined) {
     const isNew = parts.ledTerms.get(partition) !== term.number;
     if (isNew && term.number > 1) parts.counts.takeovers += 1;
     parts.ledTerms.set(partition, term.number);
-    parts.primaries.lead(partition, term.number, genesis);
+    parts.primaries.lead(partition, term.number);
   } else {
     parts.primaries.resign(partition);
     parts.running.partitionEnded(partition);
     if (primary !== "" && primary !== parts.self && term !== undefined) {
-      parts.primaries.heard(partition, nodeOf(primary), term.number, genesis);
+      parts.primaries.heard(partition, nodeOf(primary), term.number);
     }
   }
   parts.commits.reset(partition, serving === "primary");

@@ -4,11 +4,9 @@
  * stream, and is lost if its process dies.
  */
 import { assert } from "../../model/assert.ts";
-import { isCold, type ColdImage } from "../../model/cold-image.ts";
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
-import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
-import type { ColdPort } from "../keys/cold.ts";
+import { deltaBytesOf } from "../../wire/transaction.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import { ForkBasis, type FateOf } from "./fork-basis.ts";
 import type { ForkBudget } from "./fork-budget.ts";
@@ -40,9 +38,6 @@ export class Fork<E extends ReplicatedEntity<E>> {
   readonly #tips = new Map<EntityName, E | undefined>();
   readonly #bases = new Map<EntityName, ForkBasis<E>>();
   #log: LogIndex | undefined = undefined;
-  /** The images of the commits that stand for cold entities. Those commits hold no bytes. */
-  readonly #cold = new Map<Commit, ColdImage>();
-  #unpin: (() => void) | undefined = undefined;
 
   constructor(
     factory: EntityFactory<E>,
@@ -135,49 +130,6 @@ export class Fork<E extends ReplicatedEntity<E>> {
     return results.filter(({ droppedCount }) => droppedCount > 0).map(({ name }) => name);
   }
 
-  /**
-   * Queues a whole copy, including its log, for merging into the separately bootstrapped cluster
-   * that this process is joining (rule 20). Each entity becomes one commit, placed before the
-   * existing commits, which build on it. Size limits are not checked, because these commits replace
-   * a copy that used as much memory. Cold entities stay in the log, which is pinned until they are
-   * merged. `writer` must be a fresh id.
-   */
-  addCopy(copy: Copy<E>, writer: WriterId, port?: ColdPort): void {
-    const log = new LogIndex(copy);
-    this.#bases.clear();
-    const later = this.#takeAll();
-    let sequence = 0;
-    for (const name of copy.keys.names()) {
-      const id = { entity: name, writer, sequence: ++sequence, kind: "whole" } as const;
-      this.#push(this.#wholeCommit(copy, id, log.of(name)));
-    }
-    if (this.#cold.size > 0) this.#unpin ??= port?.pin?.();
-    for (const commit of later) this.#push(commit);
-    this.dropTips();
-  }
-
-  #wholeCommit(copy: Copy<E>, id: Omit<Commit, "delta">, log: readonly IndexedCommit[]): Commit {
-    const { keys } = copy;
-    // An entity with commits in the log is awake.
-    const image = keys.peek(id.entity) === undefined ? keys.image(id.entity) : undefined;
-    if (image !== undefined && isCold(image)) {
-      const commit = withDelta(id, []);
-      this.#cold.set(commit, image);
-      return commit;
-    }
-    const entity = copy.keys.loadBriefly(id.entity)?.clone() ?? this.#factory.create(id.entity);
-    for (const { commit } of log) addCommit(entity, commit);
-    return withDelta(id, entity.encodeChunked());
-  }
-
-  /** Returns the commit with its bytes, which are read if it stands for a cold entity. */
-  #load(commit: Commit): Commit {
-    const image = this.#cold.get(commit);
-    if (image === undefined) return commit;
-    // Encoding it again puts the pages of tables in chunks, so that it can be sent in pieces.
-    return withDelta(commit, this.#factory.decode(commit.entity, image.read()).encodeChunked());
-  }
-
   /** Drops the cached entity states when degraded service ends. They are rebuilt on demand. */
   dropTips(): void {
     this.#tips.clear();
@@ -186,16 +138,16 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   /**
    * The next commits to be merged, oldest first. A primary takes its own all at once, so that no
-   * call runs without them. Only whole copies, which have no size limit, always go in chunks.
+   * call runs without them.
    */
   chunk(isOwn: boolean): readonly Commit[] {
-    if (isOwn && this.#commits[0]?.kind !== "whole") return [...this.#commits];
+    if (isOwn) return [...this.#commits];
     const chunk: Commit[] = [];
     let bytes = 0;
     for (const commit of this.#commits) {
-      bytes += this.#cold.get(commit)?.byteCount ?? deltaBytesOf(commit);
+      bytes += deltaBytesOf(commit);
       if (chunk.length > 0 && bytes > limits.forkChunkBytes) break;
-      chunk.push(this.#load(commit));
+      chunk.push(commit);
       if (chunk.length === limits.forkChunkCommits) break;
     }
     return chunk;
@@ -213,15 +165,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
     // each chunk would take quadratic time.
     const front = this.#commits.slice(0, ids.length);
     if (front.every(isGone)) this.#dropFront(front);
-    else
-      for (const commit of this.#takeAll()) {
-        if (isGone(commit)) this.#cold.delete(commit);
-        else this.#push(commit);
-      }
-    if (this.#cold.size === 0) {
-      this.#unpin?.();
-      this.#unpin = undefined;
-    }
+    else for (const commit of this.#takeAll()) if (!isGone(commit)) this.#push(commit);
     return countBefore - this.#commits.length;
   }
 
@@ -231,7 +175,6 @@ export class Fork<E extends ReplicatedEntity<E>> {
     const counts = new Map<EntityName, number>();
     for (const commit of front) {
       counts.set(commit.entity, (counts.get(commit.entity) ?? 0) + 1);
-      this.#cold.delete(commit);
       this.#budget?.release(commit);
     }
     for (const [name, count] of counts) {
@@ -301,7 +244,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   #applyTo(entity: E, name: EntityName): E {
     for (const commit of this.#byEntity.get(name) ?? [])
-      addCommit(entity, refitCommit(entity, this.#load(commit)));
+      addCommit(entity, refitCommit(entity, commit));
     return entity;
   }
 }

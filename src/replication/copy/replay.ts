@@ -92,7 +92,8 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
         this.copy?.dropSets(entry.position);
         return;
       case "dropped":
-        this.#note(entry.promised);
+        // The promise is lower only if the node has given way to another cluster (rule 20).
+        this.promised = entry.promised;
         this.copy = undefined;
         return;
       case "promised":

@@ -1,10 +1,6 @@
-/**
- * Handles `hello` messages, in which processes compare a partition's term, owners and primary, and
- * check that they come from the same cluster bootstrap (rules 12 and 20).
- */
+/** Handles `hello` messages, in which processes compare a partition's term, owners and primary (rule 12). */
 import { compareTerms } from "../../model/term.ts";
 import type { ProcessId } from "../../model/ids.ts";
-import { forkWriter } from "../../model/writer.ts";
 import type { Standing } from "../../wire/replication-messages.ts";
 import { endLeadership, welcome } from "../primary/leading.ts";
 import { disksDecide, everyOwner } from "../owner-sets.ts";
@@ -12,7 +8,6 @@ import type { PartitionState } from "../partition-state.ts";
 
 /** Handles `hello`, which a process sends when a link comes up or to ask who leads. */
 export function onHello(s: PartitionState, from: ProcessId, standing: Standing, now: number): void {
-  if (!sameGenesis(s, from, standing, now)) return;
   learnOwners(s, standing, now);
   if (s.leadership !== undefined && compareTerms(standing.promised, s.promised) > 0) {
     stepDown(s, standing, now);
@@ -82,51 +77,4 @@ function isOlder(
 ): boolean {
   if (compareTerms(promised, s.promised) < 0) return true;
   return primary !== from && compareTerms(synced, s.copy?.synced) < 0;
-}
-
-/**
- * Checks that the sender comes from the same cluster bootstrap, which `genesis` identifies. If the
- * ids differ, the smaller one wins (rule 20). If the sender's wins, this process adopts it and
- * returns true. Otherwise it tells the sender and returns false.
- */
-export function sameGenesis(
-  s: PartitionState,
-  from: ProcessId,
-  { genesis }: { readonly genesis: string },
-  now: number,
-): boolean {
-  if (s.genesis === "" || genesis === "" || genesis === s.genesis) return true;
-  if (genesis > s.genesis) {
-    s.hello(from);
-    return false;
-  }
-  switchGenesis(s, genesis, now);
-  return true;
-}
-
-/**
- * Joins the separately bootstrapped cluster that `genesis` identifies. This process's data is
- * queued for merging into that cluster (rule 20).
- */
-function switchGenesis(s: PartitionState, genesis: string, now: number): void {
-  endLeadership(s, now);
-  s.endDegraded(now);
-  if (s.copy !== undefined) {
-    s.rebaseFork(false);
-    s.fork ??= s.newFork();
-    s.fork.addCopy(s.copy, forkWriter(s.options.random), s.options.cold);
-    s.forkAt = now;
-    s.drop();
-    s.effects.emit({ type: "replaced" });
-  }
-  s.genesis = genesis;
-  s.promised = undefined;
-  s.remembered = undefined;
-  s.excluded = false;
-  s.infers = false;
-  s.election = undefined;
-  s.attemptAt = Infinity;
-  s.primary = "";
-  s.dropAt = Infinity;
-  s.departed.clear();
 }

@@ -18,7 +18,7 @@ import {
   moveOwners,
   waitForPrimary,
 } from "../primary/leading.ts";
-import { stepDown, learnOwners, learnPrimary, sameGenesis } from "./meeting.ts";
+import { stepDown, learnOwners, learnPrimary } from "./meeting.ts";
 import { presentProcesses } from "../primary/owner-changes.ts";
 import { diskFails, everyOwner, hasDisks, leadsFromMemory, voiceOf } from "../owner-sets.ts";
 import type { PartitionState } from "../partition-state.ts";
@@ -37,7 +37,6 @@ export function onPrepare(
   now: number,
 ): void {
   const { term, handover, leap } = message;
-  if (!sameGenesis(s, from, message, now)) return;
   s.see(term);
   if ((s.copy === undefined && !leap) || compareTerms(term, s.promised) <= 0) {
     s.effects.send(from, { type: "stale", standing: s.standing() });
@@ -149,7 +148,6 @@ export function onRefuse(
   { term, standing }: Message<"refuse">,
   now: number,
 ): void {
-  if (!sameGenesis(s, from, standing, now)) return;
   if (s.election !== undefined && sameTerm(s.election.term, term)) {
     if (!s.election.refused) refused(s, s.election, now);
     s.refusedBy = from;
@@ -184,7 +182,6 @@ export function onStale(
   { standing }: Message<"stale">,
   now: number,
 ): void {
-  if (!sameGenesis(s, from, standing, now)) return;
   s.see(standing.promised);
   if (s.leadership !== undefined && compareTerms(standing.promised, s.promised) > 0) {
     stepDown(s, standing, now);

@@ -23,8 +23,6 @@ export interface ColdPort {
    * @param onGrowth called whenever more of the image has come into memory
    */
   open?(place: Place, onGrowth?: () => void): PagedImage | undefined;
-  /** Keeps all current and later places readable, until the returned function is called. */
-  pin?(): () => void;
 }
 
 export class PlacedImage implements ColdImage {

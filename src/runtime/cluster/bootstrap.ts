@@ -1,12 +1,13 @@
 /**
- * Decides which node creates the cluster (rule 19 of `replication/README.md`). A node without join
- * addresses does so immediately. With join addresses it is the node with the lowest id among those
- * that see each other, if no member of an existing cluster has answered for `joinWaitMs`. With
- * `minNodes` it is the one with the lowest id, as soon as that many nodes are linked and none of
- * them knows of a cluster. All other nodes wait until they are given partitions.
+ * Decides which node creates the cluster (rule 19 of `replication/README.md`). A node is a
+ * _candidate_ if it knows of no cluster, `minNodes` nodes are linked, and one of these holds:
  *
- * With a bucket, the node that would create the cluster must first claim and load the bucket
- * (`../keeper.ts`), and keeps waiting if it cannot.
+ * - it has no join addresses;
+ * - they lead to itself too, and more than half of the nodes that they stand for are linked;
+ * - it has a bucket, which it must claim and load first (`../keeper.ts`).
+ *
+ * The candidate with the lowest id creates the cluster. All other nodes wait, however long it takes,
+ * until they are given partitions.
  *
  * A node that is refused for a mismatch creates no cluster: it gives up, unless another of its join
  * addresses admits it.
@@ -15,11 +16,17 @@
  * too, and does not say which. So nobody creates a cluster while such a refusal stands. The smaller
  * side gives up first. The other then finds those addresses silent, or gives up after `outlastMs`.
  */
+import { majority } from "../../model/acks.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
+import type { CandidacyMessage } from "../../wire/messages.ts";
+import type { Links } from "../links/links.ts";
+import { JoinList, type Attendance, type JoinListOptions } from "./join-list.ts";
 
 const recheckMs = 100;
+/** How often the join addresses are looked up, and those that have not answered are dialled. */
+const seekMs = 1_000;
 /**
  * The longest time that a starting node waits to be admitted by a server that answered at a join
  * address. A server that takes longer is assumed not to be a cluster node.
@@ -32,29 +39,29 @@ const redialMs = 500;
 /** How often a node logs that it is still waiting for a cluster. */
 const sayEveryMs = 10_000;
 /**
- * How long `minNodes` nodes must be linked before they create a cluster, so that a member of an
- * existing cluster has time to report it.
+ * How long a node that has company must be a candidate before it creates a cluster, so that the
+ * others have time to hear of that, and to report an existing cluster.
  */
 const quorumSettleMs = 300;
 
 export interface BootstrapOptions {
   readonly platform: Platform;
   readonly self: NodeId;
-  /**
-   * The addresses at which to look for other nodes, excluding those known to be this node's own.
-   */
   readonly joinAddresses: readonly string[];
+  readonly resolve: JoinListOptions["resolve"];
   readonly joinWaitMs: number;
   readonly minNodes: number;
+  readonly links: Pick<
+    Links,
+    "advertiserOf" | "nodeAt" | "dial" | "send" | "upLinks" | "isBeingJudged"
+  >;
   /** The members that are considered alive, including this node. */
   aliveNodes(): readonly NodeId[];
   isLinked(node: NodeId): boolean;
-  dial(address: string): void;
-  /**
-   * Whether a server at a join address has answered but not yet admitted this node. It may belong
-   * to an existing cluster.
-   */
-  isBeingJudged(): boolean;
+  /** Whether another node has named a cluster to this one, which may have heard nothing else of it. */
+  knowsCluster(): boolean;
+  /** Whether `prepare` claims a bucket, which rules out a second cluster. */
+  claimsBucket(): boolean;
   /**
    * Prepares the cluster with the id `genesis`, and resolves to whether it may be created. Returns
    * `undefined` if there is nothing to prepare. It never rejects.
@@ -62,8 +69,9 @@ export interface BootstrapOptions {
   prepare?(genesis: string): Promise<boolean> | undefined;
   /**
    * Creates the cluster with the id `genesis`. Called once, and only if this node is the founder.
+   * @param quorum how many nodes had to be linked for that
    */
-  create(genesis: string): void;
+  create(genesis: string, quorum: number): void;
   /**
    * Called once, if this node has no cluster to join because it was refused for an incompatible
    * configuration or protocol.
@@ -71,18 +79,16 @@ export interface BootstrapOptions {
   giveUp(error: LatticeError): void;
 }
 
-/**
- * Extracts a cluster's creation time, in milliseconds since the epoch, from `genesis`, the id that
- * it got when it was created.
- */
-export function createdAtOf(genesis: string): number {
-  return Number.parseInt(genesis, 36);
+/** Writes a wall-clock time as it stands at the front of a cluster's id, where it sorts like the time. */
+export function timeInId(ms: number): string {
+  return Math.floor(ms).toString(36).padStart(9, "0");
 }
 
 export class Bootstrap {
   readonly #options: BootstrapOptions;
-  /** The join addresses, except those found to point to this node itself. */
-  readonly #elsewhere: Set<string>;
+  readonly #list: JoinList;
+  /** The linked nodes that have said that they are no candidates. Any other may be one. */
+  readonly #bystanders = new Set<NodeId>();
   /**
    * The join addresses that refused this node for an incompatible configuration or protocol, each
    * with its error.
@@ -91,6 +97,7 @@ export class Bootstrap {
   /** Those of them that have other settings, each with the time since which it refuses this node. */
   readonly #differingSince = new Map<string, number>();
   #redialAt = -Infinity;
+  #seekAt = -Infinity;
   #timer: Timer | undefined;
   /** Whether the cluster exists, as far as this node knows. */
   #exists = false;
@@ -100,17 +107,12 @@ export class Bootstrap {
   /** The last time at which a join address had answered without yet admitting this node. */
   #heardAt = 0;
   #saidAt = 0;
-  /** The time since which `minNodes` nodes have been linked, or `Infinity` if too few are. */
-  #enoughSince = Infinity;
+  /** The time since which this node has been a candidate, or `Infinity` if it is none. */
+  #candidateSince = Infinity;
 
   constructor(options: BootstrapOptions) {
     this.#options = options;
-    this.#elsewhere = new Set(options.joinAddresses);
-  }
-
-  /** The join addresses that have not turned out to be this node's own. */
-  get elsewhere(): readonly string[] {
-    return [...this.#elsewhere];
+    this.#list = new JoinList({ ...options, addresses: options.joinAddresses });
   }
 
   get exists(): boolean {
@@ -122,18 +124,21 @@ export class Bootstrap {
     const { platform, minNodes } = this.#options;
     this.#startedAt = platform.clock.now();
     this.#heardAt = this.#startedAt;
-    if (this.#elsewhere.size === 0 && minNodes === 1) this.#create();
-    else this.#lookLater();
+    if (this.#list.attendance.absent.length === 0 && minNodes === 1) this.#create();
+    else {
+      this.#list.refresh();
+      this.#lookLater();
+    }
   }
 
-  /**
-   * Records that a join address, such as `localhost`, points to this node itself. If no other
-   * address is left and one node is enough, creates the cluster without waiting.
-   */
-  isSelf(address: string): void {
-    if (!this.#elsewhere.delete(address) || this.#elsewhere.size > 0) return;
-    if (this.#exists || this.#options.minNodes > 1) return;
-    this.#create();
+  linkUp(node: NodeId): void {
+    this.#bystanders.delete(node);
+    if (!this.#exists) this.#tell(node);
+  }
+
+  heard(node: NodeId, { isCandidate }: CandidacyMessage): void {
+    if (isCandidate) this.#bystanders.delete(node);
+    else if (!this.#exists) this.#bystanders.add(node);
   }
 
   /**
@@ -141,8 +146,8 @@ export class Bootstrap {
    */
   mismatch(address: string, error: LatticeError): void {
     this.#mismatches.set(address, error);
-    // A name may stand for many nodes, so the refusal of one of its addresses is not that of all.
-    if (this.elsewhere.every((one) => this.#mismatches.has(one))) this.#giveUp();
+    const { present, absent } = this.#list.attendance;
+    if (present.size <= 1 && absent.every((one) => this.#mismatches.has(one))) this.#giveUp();
   }
 
   /** Records that the node at `address` has the same cluster name, but other settings. */
@@ -168,6 +173,13 @@ export class Bootstrap {
     this.#timer?.cancel();
   }
 
+  /** Records that this node has given up its cluster. It waits for another, and creates none. */
+  abandon(): void {
+    this.#exists = false;
+    this.#candidateSince = Infinity;
+    this.stop();
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -182,27 +194,69 @@ export class Bootstrap {
 
   #decide(): void {
     if (this.#exists) return;
-    const { self, platform } = this.#options;
+    const { self, platform, links } = this.#options;
     const now = platform.clock.now();
     const alive = [...this.#options.aliveNodes()].sort();
-    if (!this.#areEnough(alive)) this.#enoughSince = Infinity;
-    else if (this.#enoughSince === Infinity) this.#enoughSince = now;
+    const attendance = this.#list.attendance;
+    const obstacle = this.#obstacleIn(alive, attendance);
+    this.#stand(obstacle === undefined, now);
     // A pending handshake is not silence: the peer may belong to a cluster.
-    if (this.#options.isBeingJudged()) this.#heardAt = now;
+    if (links.isBeingJudged) this.#heardAt = now;
     const hasWaited = now >= this.#startedAt + this.#options.joinWaitMs;
     if (hasWaited && this.#giveUp()) return;
+    const isFirst = alive.every((node) => node >= self || this.#bystanders.has(node));
     if (this.#differingSince.size > 0) this.#redial(now);
-    else if (now >= this.#dueAt && alive[0] === self) {
+    else if (isFirst && now >= this.#dueAt(alive, attendance)) {
       this.#create();
       return;
     }
-    this.#say(alive, now);
+    this.#seek(alive, attendance, now);
+    this.#say(obstacle, alive, now);
+  }
+
+  /** Says why this node is no candidate, if it is none. */
+  #obstacleIn(alive: readonly NodeId[], { present, absent }: Attendance): string | undefined {
+    const { self, minNodes } = this.#options;
+    if (this.#options.knowsCluster())
+      return "one exists, but no node with its data has answered. If none will, stop all nodes and start again";
+    const silent = absent.length === 0 ? "" : `no answer from ${absent.join(", ")}. `;
+    if (this.#needsList && !present.has(self))
+      return `${silent}This node creates none, because its join addresses (--join) do not include itself`;
+    if (this.#needsList && present.size <= absent.length)
+      return `${silent}A new cluster needs more than half of the join addresses (--join)`;
+    if (alive.length < minNodes)
+      return `${silent}A new cluster needs ${minNodes} nodes (--min-nodes)`;
+    const unlinked = alive.filter((node) => node !== self && !this.#options.isLinked(node));
+    return unlinked.length === 0 ? undefined : `there is no link to ${unlinked.join(", ")}`;
+  }
+
+  get #needsList(): boolean {
+    return this.#options.joinAddresses.length > 0 && !this.#options.claimsBucket();
+  }
+
+  #stand(isCandidate: boolean, now: number): void {
+    if (isCandidate === this.#candidateSince < Infinity) return;
+    this.#candidateSince = isCandidate ? now : Infinity;
+    for (const { identity } of this.#options.links.upLinks()) this.#tell(identity.id);
+  }
+
+  #tell(node: NodeId): void {
+    const isCandidate = this.#candidateSince < Infinity;
+    this.#options.links.send(node, "data", { type: "candidacy", isCandidate });
+  }
+
+  #seek(alive: readonly NodeId[], { absent }: Attendance, now: number): void {
+    if (now < this.#seekAt) return;
+    this.#seekAt = now + seekMs;
+    this.#list.refresh();
+    // The membership protocol dials this often only while the node is alone.
+    if (alive.length > 1) for (const address of absent) this.#options.links.dial(address);
   }
 
   #redial(now: number): void {
     if (now < this.#redialAt) return;
     this.#redialAt = now + redialMs;
-    for (const address of this.#differingSince.keys()) this.#options.dial(address);
+    for (const address of this.#differingSince.keys()) this.#options.links.dial(address);
   }
 
   /**
@@ -212,7 +266,7 @@ export class Bootstrap {
   #giveUp(): boolean {
     const [address] =
       this.#differingSince.size > 0 ? this.#differingSince.keys() : this.#mismatches.keys();
-    if (address === undefined || this.#exists) return false;
+    if (address === undefined || this.#exists || this.#isStopped) return false;
     const aliveCount = this.#options.aliveNodes().length;
     if (aliveCount > 1 && aliveCount >= this.#differingSince.size) return false;
     this.#end(this.#mismatches.get(address)!);
@@ -224,41 +278,40 @@ export class Bootstrap {
     this.#options.giveUp(error);
   }
 
-  #say(alive: readonly NodeId[], now: number): void {
-    const { joinWaitMs, minNodes, platform } = this.#options;
+  #say(obstacle: string | undefined, alive: readonly NodeId[], now: number): void {
+    const { joinWaitMs, platform } = this.#options;
     this.#saidAt = Math.max(this.#saidAt, this.#startedAt + joinWaitMs - sayEveryMs);
     if (now < this.#saidAt + sayEveryMs) return;
     this.#saidAt = now;
-    platform.logger.warn("waiting for a cluster", { wanted: minNodes, alive });
+    platform.logger.warn(`waiting for a cluster${obstacle ? `: ${obstacle}` : ""}`, { alive });
   }
 
-  #areEnough(alive: readonly NodeId[]): boolean {
-    const { self, minNodes } = this.#options;
-    const isHere = (node: NodeId): boolean => node === self || this.#options.isLinked(node);
-    return alive.length >= minNodes && alive.every(isHere);
-  }
-
-  get #dueAt(): number {
-    if (this.#options.minNodes > 1) return this.#enoughSince + quorumSettleMs;
-    if (this.#elsewhere.size === 0 && !this.#options.isBeingJudged()) return -Infinity;
+  /** When this node may create the cluster. Absent nodes get some time, because they may have one. */
+  #dueAt(alive: readonly NodeId[], { absent }: Attendance): number {
+    const { links, minNodes, joinWaitMs } = this.#options;
+    const settledAt = this.#candidateSince + (alive.length > 1 ? quorumSettleMs : 0);
+    const isAllHeard = absent.length === 0 && !links.isBeingJudged;
+    if (isAllHeard || (minNodes > 1 && !this.#needsList)) return settledAt;
     const heardAt = Math.min(this.#heardAt, this.#startedAt + judgementMsMax);
-    return heardAt + this.#options.joinWaitMs;
+    return Math.max(settledAt, heardAt + joinWaitMs);
   }
 
-  /**
-   * Creates the cluster. When two clusters merge, the one with the smaller id wins. The id
-   * therefore begins with the creation time, so that the older cluster wins.
-   */
+  get #quorum(): number {
+    const { present, absent } = this.#list.attendance;
+    const listed = this.#needsList ? present.size + absent.length : 0;
+    return Math.max(this.#options.minNodes, majority(listed));
+  }
+
+  /** Creates the cluster. Its id begins with the time, which tells the older of two clusters. */
   #create(): void {
     if (this.#isPreparing) return;
     const { clock, ids } = this.#options.platform;
-    const createdAt = Math.floor(clock.wallNow()).toString(36).padStart(9, "0");
-    const genesis = `${createdAt}-${ids.unique()}`;
+    const genesis = `${timeInId(clock.wallNow())}-${ids.unique()}`;
     const end = (mayCreate: boolean): void => {
       this.#isPreparing = false;
       if (mayCreate) {
         this.found();
-        this.#options.create(genesis);
+        this.#options.create(genesis, this.#quorum);
       } else if (!this.#exists) this.#lookLater();
     };
     this.#timer?.cancel();

@@ -1,8 +1,8 @@
 /**
  * Enforces the number of copies that `minNodes` promises. The node that creates a cluster is at
  * first the only owner of every partition (rule 19 of `replication/README.md`). It neither serves
- * nor hands over a partition until the partition has `min(minNodes, replicas)` owners. No node is
- * ready before its own partitions have that many.
+ * nor hands over a partition until the partition has as many owners as it took nodes to create the
+ * cluster, or `replicas`. No node is ready before its own partitions have `min(minNodes, replicas)`.
  */
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Clock, Timers } from "../../platform/platform.ts";
@@ -27,7 +27,7 @@ export interface MinCopiesOptions {
 
 export class MinCopies {
   readonly #options: MinCopiesOptions;
-  readonly #wanted: number;
+  #wanted: number;
   /**
    * The partitions that this process created and that have not yet reached the minimum number of
    * copies.
@@ -46,12 +46,21 @@ export class MinCopies {
   /**
    * Blocks each partition's calls and handovers until it has enough copies. Call this just before
    * creating the cluster.
+   * @param quorum how many nodes it took to create the cluster. If this node is cut off before that
+   *   many have copies, the others may create another, so it must not have answered anything.
    */
-  founding(): void {
+  founding(quorum: number): void {
+    this.#wanted = Math.min(quorum, this.#options.settings.replicas);
+    this.#hasShare = this.#wanted === 1;
     if (this.#wanted === 1) return;
     const { partitionCount } = this.#options.settings;
     for (let partition = 0; partition < partitionCount; partition++) this.#held.add(partition);
     this.#lookLater();
+  }
+
+  /** Call this when the node gives up the cluster that it has created. */
+  abandon(): void {
+    this.#held.clear();
   }
 
   /**

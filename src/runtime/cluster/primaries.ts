@@ -35,9 +35,9 @@ export class Primaries {
     this.#options = options;
   }
 
-  lead(partition: PartitionId, term: number, genesis: string): void {
-    this.#led.set(partition, { partition, term, genesis });
-    this.heard(partition, this.#options.self, term, genesis);
+  lead(partition: PartitionId, term: number): void {
+    this.#led.set(partition, { partition, term });
+    this.heard(partition, this.#options.self, term);
     this.#untold.add(partition);
     if (this.#isTellingLater) return;
     this.#isTellingLater = true;
@@ -67,14 +67,13 @@ export class Primaries {
   }
 
   /** Records a report that `node` leads the partition in `term`. */
-  heard(partition: PartitionId, node: NodeId, term: number, genesis?: string): void {
-    this.#options.routes.learn(partition, node, term, genesis);
+  heard(partition: PartitionId, node: NodeId, term: number): void {
+    this.#options.routes.learn(partition, node, term);
     this.#options.changed(partition);
   }
 
   receive(from: NodeId, message: PrimariesMessage): void {
-    for (const { partition, term, genesis } of message.entries)
-      this.heard(partition, from, term, genesis);
+    for (const { partition, term } of message.entries) this.heard(partition, from, term);
   }
 
   /**

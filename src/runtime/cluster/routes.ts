@@ -17,8 +17,6 @@ export interface RouteMember {
 interface Lead {
   readonly node: NodeId;
   readonly term: number;
-  /** The id of the cluster in which the term counts, if the report names it. */
-  readonly genesis: string | undefined;
 }
 
 function liveBoot(member: Member | undefined): BootId | undefined {
@@ -40,7 +38,6 @@ export class Routes {
   #version = 0;
   #ledCount = 0;
   #epoch = 0;
-  #hasSeenTwoClusters = false;
   /** The full routing table, cached until it changes. */
   #whole: TableMessage | undefined;
 
@@ -97,8 +94,8 @@ export class Routes {
   }
 
   /** Records a partition's primary, unless an equal or newer term is already known. */
-  learn(partition: PartitionId, node: NodeId, term: number, genesis?: string): void {
-    const lead = { node, term, genesis };
+  learn(partition: PartitionId, node: NodeId, term: number): void {
+    const lead = { node, term };
     if (partition >= this.partitionCount || !this.#supersedes(lead, this.#leads[partition])) return;
     if (this.#leads[partition] === undefined) this.#ledCount += 1;
     this.#leads[partition] = lead;
@@ -107,24 +104,11 @@ export class Routes {
     this.#whole = undefined;
   }
 
-  /**
-   * Whether a reported primary supersedes the known one. Terms are ordered by number, then by process.
-   * If two clusters have met, the older one's primary wins (rule 20 of `replication/README.md`), as
-   * long as it lives.
-   */
+  /** Whether a reported primary supersedes the known one. Terms are ordered by number, then by process. */
   #supersedes(news: Lead, known: Lead | undefined): boolean {
     if (known === undefined) return true;
-    if (news.genesis && known.genesis && news.genesis !== known.genesis) {
-      this.#hasSeenTwoClusters = true;
-      return news.genesis < known.genesis || !this.#members().some(({ id }) => id === known.node);
-    }
     if (known.term !== news.term) return news.term > known.term;
     return `${news.node}#` > `${known.node}#`;
-  }
-
-  /** Whether primaries of two clusters have ever been reported for the same partition. */
-  get hasSeenTwoClusters(): boolean {
-    return this.#hasSeenTwoClusters;
   }
 
   /**

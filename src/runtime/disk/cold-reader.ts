@@ -77,10 +77,6 @@ export class ColdReader implements ColdPort {
     return this.paged.open(place, onGrowth);
   }
 
-  pin(): () => void {
-    return this.#log.pin();
-  }
-
   #note(byteCount: number, ms: number): void {
     const blockedCount = this.readCount - this.ahead.takenCount;
     this.ahead.measured(byteCount, ms);

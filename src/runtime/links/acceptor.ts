@@ -31,13 +31,12 @@ export interface AcceptorOptions {
   /** Whether nodes have to prove that they know the cluster's secret. */
   readonly hasSecret: boolean;
   local(): LocalIdentity;
-  /** Called when a node is refused because its settings or its protocol differ. */
+  /** Called when a node is refused because its settings, its protocol or its cluster differ. */
   mismatch(refused: Mismatch): void;
   /**
-   * Returns a refusal if the peer belongs to another generation of the cluster, such as the
-   * original of a restored cluster. This check comes before that of the node id. Both clusters may
-   * use the same ids, so the peer could otherwise be refused as a duplicate, which would make it
-   * exit.
+   * Returns a refusal if the peer belongs to another cluster of the same name. This check comes
+   * before that of the node id. Both clusters may use the same ids, so the peer could otherwise be
+   * refused as a duplicate, which would make it exit.
    */
   refuseOrigin(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined;
   /** Decides whether a connecting node may use the node id in its hello. */
@@ -274,7 +273,7 @@ export class Acceptor {
     };
     const refused = options.refuseOrigin(peer, hello.features);
     if (refused === undefined) waiting.judge();
-    else this.#refuse(channel, refused);
+    else this.#refuse(channel, refused, peer);
   }
 
   #refuse(channel: MessageChannel, refused: RefusedMessage, peer?: NodeIdentity): void {

@@ -50,6 +50,7 @@ const judgedMs = 2_000;
  * tight loop.
  */
 const soundLinkMs = 1_000;
+const aliasesMax = 4_096;
 
 export interface LinksOptions extends Pick<
   AcceptorOptions,
@@ -62,6 +63,7 @@ export interface LinksOptions extends Pick<
   | "admit"
   | "acceptClient"
 > {
+  readonly self: NodeIdentity;
   readonly transport: Transport;
   readonly events: LinkEvents;
 }
@@ -73,6 +75,8 @@ export class Links {
   /** The members to which this node tries to keep a link. */
   readonly #wanted = new Map<NodeId, WantedPeer>();
   readonly #lost = new LostLinks();
+  /** The node that last answered at each address that is not the one it advertises. */
+  readonly #aliases = new Map<string, NodeId>();
   readonly #politeWaits = new Map<NodeId, Timer>();
   readonly #timers: Timers;
   readonly #dialler: Dialler;
@@ -117,6 +121,30 @@ export class Links {
 
   *upLinks(): IterableIterator<PeerLink> {
     for (const link of this.#links.values()) if (link.isUp) yield link;
+  }
+
+  /** The node that advertises this address, if it is this node or a linked one. */
+  advertiserOf(address: string): NodeId | undefined {
+    if (address === this.#options.self.address) return this.#options.self.id;
+    const link = this.#linkTo(address);
+    return link?.isUp === true ? link.identity.id : undefined;
+  }
+
+  /** Like `advertiserOf`, but also knows other addresses at which a dial has found such a node. */
+  nodeAt(address: string): NodeId | undefined {
+    const node = this.advertiserOf(address) ?? this.#aliases.get(address) ?? "";
+    return node === this.#options.self.id || this.link(node) !== undefined ? node : undefined;
+  }
+
+  /** Breaks the link to a node. Nothing more is read from it, not even what has already arrived. */
+  drop(node: NodeId): void {
+    const link = this.#links.get(node);
+    link?.terminate();
+    for (const kind of ["control", "data"] as const) {
+      const channel = link?.slot(kind)?.channel;
+      if (link === undefined || channel === undefined) continue;
+      this.#lostChannel(link.identity, kind, channel, { type: "lost", message: "dropped" });
+    }
   }
 
   /**
@@ -196,7 +224,7 @@ export class Links {
   }
 
   #dialUnknown(address: string): void {
-    const isOwn = this.#options.local().node.address === address;
+    const isOwn = this.#options.self.address === address;
     if (this.#closed || isOwn || this.#linkTo(address) !== undefined) return;
     this.#dialler.dial(address, "control");
   }
@@ -257,7 +285,7 @@ export class Links {
     const link = this.#linkFor(peer, !dialledByUs);
     const old = link.slot(kind);
     if (old !== undefined) {
-      const lowerDials = this.#options.local().node.id < peer.id;
+      const lowerDials = this.#options.self.id < peer.id;
       if (old.dialledByUs !== dialledByUs && dialledByUs !== lowerDials) {
         this.#linger(link, channel);
         return;
@@ -372,12 +400,14 @@ export class Links {
     const { events } = this.#options;
     const { code, message, rememberedBoot } = outcome.refused;
     if (code === "same_node") {
+      this.#noteAlias(address, this.#options.self);
       // The previous process is gone, because this node now has its address.
       this.#tellAbout(address, "replaced");
     } else {
       this.#judgedUntil = this.#options.platform.clock.now() + judgedMs;
       // The previous process is gone, because a node of another cluster has its address.
-      if (code === "cluster_mismatch") this.#tellAbout(address, "replaced");
+      if (code === "cluster_mismatch" || code === "other_cluster")
+        this.#tellAbout(address, "replaced");
     }
     if (isMismatch(outcome.refused)) this.mismatchedPeers.note({ address, message });
     if (code === "boot_too_low" && rememberedBoot !== undefined) events.bootTooLow(rememberedBoot);
@@ -390,6 +420,7 @@ export class Links {
     outcome: DialOutcome & { readonly type: "welcomed" },
   ): void {
     const { peer, channel, features } = outcome;
+    this.#noteAlias(address, peer);
     this.#tellAbout(address, "replaced", peer);
     // Another process may have that id, or is being tested: the next dial may find it gone.
     const isFree = this.#options.judgeHello(peer).type === "accept";
@@ -401,6 +432,12 @@ export class Links {
     }
     outcome.adopt(this.#handlersFor(peer, kind, channel));
     this.#attach(peer, kind, channel, true);
+  }
+
+  #noteAlias(address: string, node: NodeIdentity): void {
+    this.#aliases.delete(address);
+    if (address !== node.address) this.#aliases.set(address, node.id);
+    if (this.#aliases.size > aliasesMax) this.#aliases.delete(this.#aliases.keys().next().value!);
   }
 
   /**
@@ -432,7 +469,7 @@ export class Links {
   #seek(id: NodeId): void {
     const peer = this.#wanted.get(id);
     if (peer === undefined || this.#closed || this.#links.has(id)) return;
-    if (this.#options.local().node.id < id) {
+    if (this.#options.self.id < id) {
       this.#dialler.dialSoon(peer.address);
       return;
     }

@@ -1,4 +1,4 @@
-/** Remembers the nodes that cannot link with this one because their settings or protocols differ, for `doctor`. */
+/** Remembers the nodes that cannot link with this one because their settings, protocols or clusters differ, for `doctor`. */
 import type { Clock } from "../../platform/platform.ts";
 import type { RefusedMessage } from "../../wire/messages.ts";
 
@@ -14,7 +14,7 @@ export interface Mismatch {
 }
 
 export function isMismatch({ code }: RefusedMessage): boolean {
-  return code === "settings_mismatch" || code === "protocol_mismatch";
+  return code === "settings_mismatch" || code === "protocol_mismatch" || code === "other_cluster";
 }
 
 export class MismatchedPeers {

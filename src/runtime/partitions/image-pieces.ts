@@ -6,7 +6,7 @@
  *
  * The pieces of an image arrive in order or not at all. If one is missing, because a link broke or
  * a newer image replaced this one, the whole image counts as lost, which replication tolerates like
- * the loss of any message. A `delta` or `forked` that carries a whole entity with tables (rule 20)
+ * the loss of any message. A `delta` that carries a whole entity with tables
  * is cut in the same way.
  */
 import type { Chunked } from "../../model/chunked.ts";
@@ -42,7 +42,6 @@ function isImage(message: PartitionMessage): message is ImageMessage {
 /** Whether a message may be too large to be sent in one piece. */
 export function mayBeLong(message: PartitionMessage): message is LongMessage {
   if (message.type === "delta") return message.commit?.chunks !== undefined;
-  if (message.type === "forked") return message.commits.some(({ chunks }) => chunks !== undefined);
   return isImage(message);
 }
 
@@ -176,7 +175,7 @@ export class ImageAssembly {
 
 export function contentsOf(message: LongMessage): ImageContents {
   if (isImage(message)) return message.copy;
-  return contentsOfCommits(message.type === "forked" ? message.commits : [message.commit!]);
+  return contentsOfCommits([message.commit!]);
 }
 
 function withContents(message: LongMessage, contents: ImageContents): LongMessage {
@@ -184,6 +183,5 @@ function withContents(message: LongMessage, contents: ImageContents): LongMessag
     const { bulk: _, ...head } = message.copy;
     return { ...message, copy: { ...head, ...contents } };
   }
-  const commits = contents.log.map(({ commit }) => commit);
-  return message.type === "forked" ? { ...message, commits } : { ...message, commit: commits[0] };
+  return { ...message, commit: contents.log[0]?.commit };
 }

@@ -103,7 +103,7 @@ export class ReplicationSender {
 
   push(to: ProcessId, partition: PartitionId, message: PartitionMessage): void {
     const queue = this.#queueTo(to);
-    // A fork is offered again every second, and a large one may take longer to send.
+    // A fork is offered again every second, and may wait longer than that behind an image.
     if (message.type === "forked" && queue.holdsFork(partition)) return;
     if (mayBeLong(message)) this.#pushLong(to, partition, message);
     else queue.push({ partition, message });

@@ -22,8 +22,7 @@ export interface PastWriters {
   readonly digest: number;
   /**
    * Whether old writer ids must stay in the version vector instead of being pruned. It is set after
-   * a merge with a separately bootstrapped cluster, whose other replicas may still refer to any
-   * writer.
+   * a `whole` commit (`Entity.join`).
    */
   readonly stays: boolean;
 }

@@ -5,24 +5,17 @@
  * Followers apply it like any other. A merge is never refused, so the text may exceed the size
  * limit that applies to calls.
  */
-import type { Chunked } from "../../model/chunked.ts";
 import type { Doc } from "yjs";
 import { editorIdsEnd } from "../../model/documents.ts";
 import { hashText } from "../../model/hash-text.ts";
 import type { WriterId } from "../../model/ids.ts";
-import type { Value } from "../../model/value.ts";
-import { canonicalKey } from "../crdt/canonical-key.ts";
 import { seenInCell, winner } from "../crdt/cell-entry.ts";
 import type { StateCommit } from "../commit.ts";
-import { Contents } from "../crdt/contents.ts";
 import { asCell, type StateNode } from "../crdt/dict-node.ts";
 import { DocumentDraft } from "../drafts/document-draft.ts";
 import { DocumentSection } from "./document-section.ts";
 import { applyPatches } from "./apply-patch.ts";
-import { insertText } from "./text.ts";
-import { appendPlain, plainOfRoot } from "./values.ts";
 import { patchesIn } from "../encoding/edits-bytes.ts";
-import { readImage, writeChunks } from "../encoding/entity-image.ts";
 import type { EntityParts } from "../entity-parts.ts";
 import { documentField } from "../crdt/field-tag.ts";
 import type { Operation } from "../operation.ts";
@@ -76,35 +69,6 @@ export function renamingDocument(entity: EntityParts, writer: WriterId): readonl
 }
 
 /**
- * Prepares an incoming copy of a whole entity for merging when its Yjs document has a different
- * identity from the local one. The copy's document is replaced by an update that inserts only the
- * content missing locally. Returns `undefined` if the copy is to be merged unchanged.
- */
-export function refittedCopy(
-  parts: EntityParts,
-  writer: number,
-  image: Chunked,
-): Chunked | undefined {
-  const theirs = readImage(parts.name, image);
-  const own = parts.contents.get(documentField);
-  if (theirs.incarnation !== parts.incarnation || loadedYjs() === undefined) return;
-  if (isSame(documentOf(own), documentOf(theirs.contents.get(documentField)))) return;
-  const update = updateOf(parts, writer, (document) => {
-    for (const [name, plain] of theirs.documentsIfAny?.fields() ?? [])
-      insertMissing(document, name, plain);
-  });
-  theirs.documentsIfAny = update && DocumentSection.of(parts.name, [update]);
-  // Keep the identity of the local document.
-  const contents = new Contents();
-  if (own !== undefined) contents.put(documentField, own);
-  for (const [field, node] of theirs.contents.entries(false)) {
-    if (field !== documentField) contents.put(field, node);
-  }
-  theirs.contents = contents;
-  return writeChunks(theirs);
-}
-
-/**
  * Whether the entity already has the document edits of a commit that was made without a majority.
  * This happens if an editor sent them to both sides of a network partition.
  */
@@ -131,42 +95,6 @@ export function updateOf(
   const draft = new DocumentDraft(name, documentsIfAny ?? new DocumentSection(name), writer);
   change(draft.working.document);
   return draft.end();
-}
-
-function insertMissing(document: Doc, name: string, theirs: Value): void {
-  const root = document.share.get(name);
-  if (typeof theirs === "string") {
-    const [index, missing] = missingOf(theirs, plainOfRoot(root, "Text") as string);
-    insertText(document.getText(name), index, missing);
-  } else if (Array.isArray(theirs)) {
-    const ours = new Set(
-      (plainOfRoot(root, "Array") as readonly Value[]).map((item) => canonicalKey(item)),
-    );
-    appendPlain(
-      document,
-      name,
-      theirs.filter((item: Value) => !ours.has(canonicalKey(item))),
-    );
-  } else {
-    const missing = Object.entries(theirs as object).filter(
-      ([key]) => !document.getMap(name).has(key),
-    );
-    appendPlain(document, name, Object.fromEntries(missing));
-  }
-}
-
-/**
- * Returns the position and text to insert into `ours` so that it contains `theirs`. Nothing is
- * inserted if it already does. If the two differ by a single insertion, only what is missing is
- * inserted. Otherwise all of `theirs` is.
- */
-function missingOf(theirs: string, ours: string): readonly [number, string] {
-  if (ours.includes(theirs)) return [0, ""];
-  let head = 0;
-  while (head < ours.length && ours[head] === theirs[head]) head += 1;
-  return theirs.endsWith(ours.slice(head))
-    ? [head, theirs.slice(head, theirs.length - ours.length + head)]
-    : [ours.length, theirs];
 }
 
 function isSame(a: Seen, b: Seen): boolean {

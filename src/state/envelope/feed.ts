@@ -85,8 +85,8 @@ export class Feed {
   readonly #cursors = new Map<string, FeedCursor>();
   #hasMoved = false;
   /**
-   * Whether a merge of two clusters has left this entity with several event feeds that have yet to
-   * be combined.
+   * Whether an earlier release, which merged clusters, has left this entity with several event feeds
+   * that have yet to be combined.
    */
   #hasRivals: boolean;
   readonly #stored: DictNode | undefined;

@@ -2,14 +2,12 @@
  * Finds the places where merging a fork lets one write override another that it had not seen.
  * Counters, extremes, texts and lists combine concurrent changes, and so conflict only with a deletion.
  */
-import type { Chunked } from "../../model/chunked.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
 import { entriesOf, type CellEntry } from "../crdt/cell-entry.ts";
-import type { StateNode } from "../crdt/dict-node.ts";
 import { kindOf } from "../crdt/field-tag.ts";
 import { isSeen } from "../crdt/seen.ts";
-import { Entity } from "../entity.ts";
+import type { Entity } from "../entity.ts";
 import { migrated, migrationIn } from "../migrations.ts";
 import type { Operation, Path, RemoveOperation, WriteOperation } from "../operation.ts";
 import { documentConflicts } from "./document-conflicts.ts";
@@ -18,12 +16,7 @@ import { documentConflicts } from "./document-conflicts.ts";
 const wholeKey = "*";
 
 /** The name of the field of each conflict that merging `commit` into `entity` would cause. */
-export function conflictsOf(
-  entity: Entity,
-  commit: CommitLike & { readonly kind?: string; readonly chunks?: Chunked },
-): readonly string[] {
-  if (commit.kind === "whole")
-    return conflictsWithCopy(entity, Entity.decode(entity.name, commit.chunks ?? commit.delta));
+export function conflictsOf(entity: Entity, commit: CommitLike): readonly string[] {
   const decoded = StateCommit.decode(commit);
   const { incarnation, hybridTime, operations } = decoded;
   if (incarnation < entity.incarnation) return operations.some(addsState) ? [wholeKey] : [];
@@ -77,30 +70,6 @@ function competes(
   const { kind } = kindOf(field.charAt(field.indexOf("/") - 1));
   if (kind === "flag") return cell.value !== value;
   return kind === "register" || kind === "value-map" || kind === "table";
-}
-
-/** Compares with a copy from a separately bootstrapped cluster. */
-function conflictsWithCopy(ours: Entity, theirs: Entity): readonly string[] {
-  if (ours.incarnation !== theirs.incarnation)
-    return (ours.incarnation < theirs.incarnation ? ours : theirs).isBlank ? [] : [wholeKey];
-  const found: string[] = [];
-  const visit = (path: Path, node: StateNode): void => {
-    const own = ours.contents.at(path);
-    if (own === undefined || node.type === "counter") return;
-    if (node.type !== "cell") {
-      const children = node.type === "table" ? node.rows() : node.children;
-      for (const [key, child] of children) visit([...path, key], child);
-    } else if (own.type === "cell" && isNewTo(ours, node) && isNewTo(theirs, own)) {
-      if (competes(path, own, node)) found.push(nameOf(path));
-    }
-  };
-  for (const [field, node] of theirs.contents.entries(true))
-    if (nameOf([field]) !== "") visit([field], node);
-  return found;
-}
-
-function isNewTo({ context }: Entity, cell: CellEntry): boolean {
-  return entriesOf(cell).every(({ writer, sequence }) => !context.covers(writer, sequence));
 }
 
 /** The name that the user gave the field of a path; "" for a hidden field. */

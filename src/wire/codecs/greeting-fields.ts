@@ -88,6 +88,8 @@ export const refusedFields: FieldsOf<Omit<RefusedMessage, "type">> = {
     "overloaded",
     "malformed",
     "unauthenticated",
+    "other_cluster",
+    "older_cluster",
   ]),
   message: prose,
   rememberedBoot: absent(varint),

@@ -9,7 +9,7 @@ import {
   writeFailure,
   writeReply,
 } from "./call-codec.ts";
-import { bool, list, name, oneOf, optional, struct, varint, view, type FieldsOf } from "./field.ts";
+import { bool, list, name, oneOf, struct, varint, view, type FieldsOf } from "./field.ts";
 import { fragmenting } from "./fragments.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
@@ -22,7 +22,6 @@ const livesMax = 65_536;
 const leadFields: FieldsOf<PrimariesMessage["entries"][number]> = {
   partition: varint,
   term: varint,
-  genesis: { absent: optional(name) },
 };
 
 export const nodeCodecs = tableOf({
@@ -33,6 +32,7 @@ export const nodeCodecs = tableOf({
   memory: { level: oneOf(["ample", "tight", "full"]), percent: varint },
   membership: { message: membershipField },
   disk: { state: oneOf(["none", "works", "fails"]), lives: list(varint, livesMax) },
+  candidacy: { isCandidate: bool },
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },
   padding: { bytes: view },

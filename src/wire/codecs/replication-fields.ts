@@ -231,7 +231,6 @@ const longCodes = {
   copy: { code: 6, fields: { term, copy } },
   snapshot: { code: 7, fields: { term, copy } },
   delta: { code: 8, field: delta },
-  forked: { code: 15, fields: { commits } },
 } as const;
 
 const partitionMessage = union<PartitionMessage | ImagePiece>({
@@ -253,6 +252,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   },
   removed: { code: 13, fields: { term, owners } },
   handover: { code: 14, fields: { term } },
+  forked: { code: 15, fields: { commits } },
   merged: { code: 16, fields: { commits: list(mergedCommit, itemsMax) } },
   hello: { code: 17, fields: { standing } },
   synced: { code: 19, field: progress("synced") },

@@ -56,8 +56,7 @@ async function stage(
   const options = { functions, seed, hasDisks, partitionCount: 1, logger: () => logger };
   const cluster = await SimulatedCluster.create(options);
   const { time } = cluster;
-  const start = (id: string) =>
-    cluster.start(id, { join: ids.filter((other) => other !== id), createWith: ids.length });
+  const start = (id: string) => cluster.start(id, { join: ids, createWith: ids.length });
   ids.forEach(start);
   await time.sleep(10_000);
   const client = await time.settled(cluster.connect<typeof functions>(ids));

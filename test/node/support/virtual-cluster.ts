@@ -43,6 +43,9 @@ export class VirtualCluster {
   /** Hosts whose programs speak protocol version 7, as those of an earlier release. */
   readonly old = new Set<string>();
 
+  /** The addresses that names stand for. Any other address stands for itself. */
+  names: Map<string, readonly string[]> | undefined;
+
   /** Of the nodes that start from now on; all of them by default. */
   features: readonly Feature[] | undefined;
   featureOptions: ((host: string, platform: VirtualNode) => FeatureOptions) | undefined;
@@ -168,6 +171,8 @@ export class VirtualCluster {
 
   #transportFor(platform: VirtualNode, host: string): Transport {
     const transport = this.network.transportFor(host, platform.input);
+    const { names } = this;
+    if (names) transport.resolve = (address) => Promise.resolve(names.get(address) ?? [address]);
     return this.old.has(host) ? speakVersion(7, transport) : transport;
   }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { doctorOf } from "../../../src/gateway/views/doctor.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
+import type { TestFunctions } from "../../node/support/functions.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 function creators(cluster: VirtualCluster): string[] {
@@ -9,6 +10,11 @@ function creators(cluster: VirtualCluster): string[] {
     .lines("info")
     .filter(({ message }) => message === "created the cluster")
     .map(({ node }) => node);
+}
+
+function waitingOf(cluster: VirtualCluster, host: string): string {
+  const lines = cluster.lines("warn", host).map(({ message }) => message);
+  return lines.findLast((line) => line.startsWith("waiting for a cluster")) ?? "";
 }
 
 void test("a node without join addresses creates the cluster at once", async () => {
@@ -26,7 +32,7 @@ void test("a node whose only join address is its own creates the cluster at once
   await cluster.end();
 });
 
-void test("a node that meets only itself, under another name, creates the cluster at once", async () => {
+void test("a node that meets only itself, under another name, creates the cluster", async () => {
   const cluster = new VirtualCluster(1);
   const join = [cluster.address("a")];
   const { node } = await cluster.begin("a", { join, advertise: "ws://alias:7400" });
@@ -36,16 +42,57 @@ void test("a node that meets only itself, under another name, creates the cluste
   await cluster.end();
 });
 
-void test("a node that meets itself and a silent address waits for the silent one", async () => {
+void test("half of the list creates no cluster, and more than half does", async () => {
   const cluster = new VirtualCluster(1);
-  const join = [cluster.address("a"), cluster.address("nobody")];
-  const { node } = await cluster.begin("a", { join, advertise: "ws://alias:7400" });
-  await cluster.sleep(2_900);
-  assert.equal(node.isReady, false);
-  await cluster.until("it serves", () => node.isReady, 500);
-  const warned = cluster.lines("warn").map(({ message }) => message);
-  assert.equal(warned.length, 1);
-  assert.match(warned[0]!, /^none of ws:\/\/nobody:\d+ answered in 3000 ms/);
+  const all = ["a", "b", "c", "d"];
+  await beginAll(cluster, ["b", "c"], all);
+  await cluster.sleep(60_000);
+  assert.deepEqual(creators(cluster), []);
+  assert.match(waitingOf(cluster, "b"), /no answer from ws:..a:\d+, ws:..d:\d+\. .*more than half/);
+  await beginAll(cluster, ["d"], all);
+  await cluster.until("whole", () => cluster.isWhole, 10_000);
+  assert.deepEqual(creators(cluster), ["b"]);
+  await cluster.end();
+});
+
+void test("a node that its list names twice counts once", async () => {
+  const cluster = new VirtualCluster(1);
+  const join = [cluster.address("a"), "ws://alias:7400", cluster.address("b")];
+  await cluster.begin("a", { join, advertise: "ws://alias:7400" });
+  await cluster.sleep(60_000);
+  assert.deepEqual(creators(cluster), []);
+  await cluster.end();
+});
+
+void test("a name counts as the nodes that it stands for, which may be none yet", async () => {
+  const cluster = new VirtualCluster(1);
+  cluster.names = new Map([["ws://all:7400", []]]);
+  const begin = (host: string) => cluster.begin(host, { join: ["ws://all:7400"], minNodes: 2 });
+  const publish = async (hosts: string[]) => {
+    cluster.names!.set(
+      "ws://all:7400",
+      hosts.map((host) => cluster.address(host)),
+    );
+    await cluster.sleep(20_000);
+    return creators(cluster);
+  };
+  await begin("a");
+  for (const hosts of [[], ["a"], ["a", "b", "c", "d"]]) assert.deepEqual(await publish(hosts), []);
+  await begin("b");
+  assert.deepEqual(await publish(["a", "b", "c", "d"]), []);
+  assert.deepEqual(await publish(["a", "b", "c"]), ["a"]);
+  await cluster.end();
+});
+
+void test("addresses at which the listed nodes do not listen are no absent nodes", async () => {
+  const cluster = new VirtualCluster(1);
+  const [a, b] = [cluster.address("a"), cluster.address("b")];
+  cluster.names = new Map([
+    [a, [a, "ws://10.0.0.1:7400", "ws://10.0.1.1:7400"]],
+    ["ws://both:7400", [a, b, "ws://[fd00::1]:7400", "ws://[fd00::2]:7400"]],
+  ]);
+  for (const host of ["a", "b"]) await cluster.begin(host, { join: [a, "ws://both:7400"] });
+  await cluster.until("whole", () => cluster.isWhole, 10_000);
   await cluster.end();
 });
 
@@ -58,25 +105,64 @@ void test("a node with minNodes that meets itself under another name goes on wai
   await cluster.end();
 });
 
-void test("a node that reaches nobody serves alone after three seconds", async () => {
+void test("a node that is told to join waits for that node, and says so", async () => {
   const cluster = new VirtualCluster(1);
-  const { node } = await cluster.begin("a", { join: [cluster.address("nobody")] });
-  await cluster.sleep(2_900);
+  const { node } = await cluster.begin("a", { join: [cluster.address("b")] });
+  await cluster.sleep(600_000);
   assert.equal(node.isReady, false);
-  await cluster.sleep(300);
-  assert.equal(node.isReady, true);
+  assert.match(waitingOf(cluster, "a"), /no answer from ws:..b:.*do not include itself/);
+  await cluster.begin("b");
+  await cluster.until("whole", () => cluster.isWhole, 10_000);
+  assert.deepEqual(creators(cluster), ["b"]);
   await cluster.end();
 });
 
-void test("two nodes that only join each other create one cluster", async () => {
-  for (let seed = 1; seed <= 10; seed++) {
-    const cluster = new VirtualCluster(seed);
-    await cluster.begin("a", { join: [cluster.address("b")] });
-    await cluster.begin("b", { join: [cluster.address("a")] });
+void test("nodes that meet each other, but are not listed, create no cluster", async () => {
+  const cluster = new VirtualCluster(1);
+  await beginAll(cluster, ["a"], ["b"]);
+  await beginAll(cluster, ["b"], ["a"]);
+  await cluster.sleep(60_000);
+  assert.deepEqual(creators(cluster), []);
+  await cluster.end();
+});
+
+for (const seeds of [[], ["y", "z"]]) {
+  void test(`nodes with lower ids leave the creation to one that may create, with ${seeds.length} addresses`, async () => {
+    const cluster = new VirtualCluster(1);
+    await beginAll(cluster, ["a", "z"], seeds.length > 0 ? seeds : ["y"], { minNodes: 3 });
+    await beginAll(cluster, ["y"], seeds, { minNodes: 3 });
     await cluster.until("whole", () => cluster.isWhole, 10_000);
-    assert.deepEqual(creators(cluster), ["a"], `seed ${seed}`);
+    assert.deepEqual(creators(cluster), ["y"]);
     await cluster.end();
-  }
+  });
+}
+
+void test("a majority that restarts empty waits for the listed node that is slow to answer", async () => {
+  const cluster = new VirtualCluster(1);
+  await cluster.form(["c"]);
+  for (const host of "ab") cluster.network.cut(host, "c");
+  await beginAll(cluster, ["a", "b"], ["a", "b", "c"], { minNodes: 2 });
+  await cluster.sleep(1_500);
+  cluster.network.healAll();
+  await cluster.until("whole", () => cluster.isWhole);
+  assert.deepEqual(creators(cluster), ["c"]);
+  await cluster.end();
+});
+
+void test("a founder that is cut off before anybody hears of its cluster answers nothing, and joins theirs", async () => {
+  const cluster = new VirtualCluster(1);
+  const all = ["a", "b", "c"];
+  await beginAll(cluster, all, all);
+  await cluster.until("a is about to create", () => cluster.time.now >= 250);
+  for (const host of "bc") cluster.network.cutOneWay("a", host);
+  await cluster.until("both sides have created", () => creators(cluster).length === 2, 60_000);
+  const at = (host: string) => cluster.node(host).get<TestFunctions["ledger"]>("ledger", "k");
+  await assert.rejects(cluster.settled(at("a").add(1)));
+  await cluster.settled(at("b").add(10));
+  cluster.network.healAll();
+  await cluster.until("whole", () => cluster.isWhole, 120_000);
+  assert.equal(await cluster.settled(at("a").total()), 10);
+  await cluster.end();
 });
 
 void test("with minNodes nobody creates anything before so many see each other", async () => {
@@ -86,7 +172,7 @@ void test("with minNodes nobody creates anything before so many see each other",
   await cluster.begin("b", { join, minNodes: 3 });
   await cluster.sleep(20_000);
   assert.deepEqual(creators(cluster), []);
-  assert.ok(cluster.lines("warn").some(({ message }) => message === "waiting for a cluster"));
+  assert.ok(waitingOf(cluster, "b").includes("needs 3 nodes"));
   await cluster.begin("a", { join, minNodes: 3 });
   await cluster.until("whole", () => cluster.isWhole, 5_000);
   assert.deepEqual(creators(cluster), ["a"]);
@@ -113,79 +199,6 @@ void test("a cluster that is born when everybody is already here is shared at on
   assert.ok(took < 2_000, `took ${took} ms`);
   await cluster.end();
 });
-
-void test("two clusters that were born apart become one, with what both hold", async () => {
-  const cluster = new VirtualCluster(5);
-  cluster.network.cut("a", "b");
-  await cluster.begin("a", { join: [cluster.address("b")] });
-  await cluster.sleep(50);
-  await cluster.begin("b", { join: [cluster.address("a")] });
-  await cluster.sleep(9_000);
-  assert.deepEqual(creators(cluster).sort(), ["a", "b"]);
-  const first = await cluster.client("client-1", ["a"]);
-  const second = await cluster.client("client-2", ["b"]);
-  await cluster.settled(first.get("ledger", "k").add(1));
-  await cluster.settled(second.get("ledger", "k").add(10));
-  cluster.network.healAll();
-  await cluster.until("whole", () => cluster.isWhole, 120_000);
-  assert.equal(await cluster.settled(first.get("ledger", "k").total()), 11);
-  assert.equal(await cluster.settled(second.get("ledger", "k").total()), 11);
-  await cluster.end();
-});
-
-for (const [older, younger] of ["az", "za"]) {
-  void test(`once ${older} has met the younger cluster of ${younger}, all nodes know every primary`, async () => {
-    const cluster = new VirtualCluster(5);
-    await cluster.form([older!]);
-    // Its partitions change hands, so their terms are above those of the older cluster.
-    await cluster.begin(younger!);
-    await cluster.start("y", { join: [cluster.address(younger!)] });
-    await cluster.sleep(20_000);
-    await cluster.start("m", { join: [older!, younger!].map((host) => cluster.address(host)) });
-    await cluster.until("whole", () => cluster.isWhole && cluster.isHome, 120_000);
-    await cluster.sleep(1_000);
-    assertPrimariesKnown(cluster);
-    const client = await cluster.client("client", ["m"]);
-    await cluster.settled(client.get("ledger", "k").add(1));
-    const keys = client.keys("ledger")[Symbol.asyncIterator]();
-    assert.equal((await cluster.settled(keys.next())).value, "k");
-    await cluster.end();
-  });
-}
-
-for (const fate of ["dies", "restarts empty"]) {
-  void test(`if the older cluster ${fate} as the two meet, all nodes know the primaries that remain`, async () => {
-    const cluster = new VirtualCluster(5);
-    const join = [cluster.address("x")];
-    await cluster.form(["a"]);
-    await cluster.begin("x");
-    for (const host of "yz") await cluster.start(host, { join });
-    await cluster.sleep(20_000);
-    await cluster.begin("m", { join: [cluster.address("a"), ...join] });
-    const routesToA = (host: string): boolean => {
-      const { routes } = cluster.node(host).parts;
-      return Array.from({ length: routes.partitionCount }).some(
-        (_, p) => routes.primaryOf(p) === "a",
-      );
-    };
-    await cluster.until("a has announced itself", () => ["x", "y", "z"].some(routesToA));
-    for (const host of "am") cluster.crash(host);
-    if (fate !== "dies") await cluster.begin("a", { join });
-    await cluster.sleep(20_000);
-    assertPrimariesKnown(cluster);
-    await cluster.end();
-  });
-}
-
-function assertPrimariesKnown(cluster: VirtualCluster): void {
-  const led = [...cluster.nodes].flatMap(([primary, { node }]) =>
-    node.status().primaries.map(({ partition }) => ({ primary, partition })),
-  );
-  assert.notEqual(led.length, 0);
-  for (const host of cluster.nodes.keys())
-    for (const { primary, partition } of led)
-      assert.equal(cluster.node(host).parts.routes.primaryOf(partition), primary);
-}
 
 async function beginAll(cluster: VirtualCluster, hosts: string[], all: string[], changes = {}) {
   const join = all.map((host) => cluster.address(host));
@@ -250,9 +263,9 @@ for (const [fitting, misfits] of [
 
 void test("doctor names a cluster with other settings that was born apart, on both sides", async () => {
   const cluster = new VirtualCluster(8);
-  await cluster.begin("a", { join: [cluster.address("b")] });
-  await cluster.sleep(5_000);
+  await cluster.form(["a"]);
   await cluster.begin("b", { partitionCount: 1 });
+  cluster.node("a").parts.links.dial(cluster.address("b"));
   await cluster.sleep(5_000);
   assert.match((await misfitFindings(cluster, "a"))[0]!.what, /ws:\/\/b:.*partitions is 64/);
   assert.match((await misfitFindings(cluster, "b"))[0]!.what, /a at ws:\/\/a:.*partitions is 64/);

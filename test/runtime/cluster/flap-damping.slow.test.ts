@@ -174,7 +174,7 @@ test("a node that rests may create the cluster: others hold it, and it is given 
   const cluster = await SimulatedCluster.create({ functions, seed: 15, partitionCount: 16 });
   const ids = ["n1", "n2", "n3", "n4"];
   const start = (id: string): void => {
-    cluster.start(id, { join: ids.filter((other) => other !== id), createWith: 4 });
+    cluster.start(id, { join: ids, createWith: 4 });
   };
   for (const id of ids.slice(0, 3)) start(id);
   await cluster.time.sleep(5_000);

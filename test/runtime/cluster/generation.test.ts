@@ -82,18 +82,29 @@ test("an empty node that is given both clusters joins only one", async () => {
   assert.deepEqual([await count("new"), await count("old")], [100, 100]);
 });
 
-test("a member that missed the restore, an early empty node and a later cluster all get in", async () => {
-  const { cluster, start, add, restore, count, peersOf } = await open();
+test("a member that missed the restore and an early empty node get in", async () => {
+  const { cluster, start, restore, count, peersOf } = await open();
   await start("early");
   await start("a");
   await start("b", "a");
   await start("absent", "a");
   cluster.powerOff("absent");
   await restore("a");
-  await start("later");
-  await add("later");
-  for (const id of ["early", "later"]) cluster.powerOff(id);
-  for (const id of ["absent", "early", "later"]) await start(id, "b");
-  assert.deepEqual(peersOf("a"), ["absent", "b", "early", "later"]);
-  assert.equal(await count("a"), 200);
+  cluster.powerOff("early");
+  for (const id of ["absent", "early"]) await start(id, "b");
+  assert.deepEqual(peersOf("a"), ["absent", "b", "early"]);
+  assert.equal(await count("early"), 100);
+});
+
+test("a restored node does not give way to the original, which counts it as a member", async () => {
+  const { cluster, start, add, restore, count, peersOf } = await open();
+  await start("a");
+  for (const id of ["b", "c"]) await start(id, "a");
+  for (let times = 0; times < 2; times++) await add("a");
+  for (const id of ["a", "b", "c"]) cluster.powerOff(id);
+  cluster.disks.delete("a");
+  await start("a");
+  await restore("a");
+  for (const id of ["b", "c"]) await start(id);
+  assert.deepEqual([await count("a"), await count("b"), peersOf("a")], [100, 200, []]);
 });

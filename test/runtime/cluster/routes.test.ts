@@ -161,17 +161,17 @@ void test("what a node begins to lead is told at once, and what follows soon in 
     broadcast: (message) => told.push(message),
     changed: (partition) => changed.push(partition),
   });
-  primaries.lead(1, 4, "g");
-  primaries.lead(2, 5, "g");
-  primaries.lead(3, 6, "g");
+  primaries.lead(1, 4);
+  primaries.lead(2, 5);
+  primaries.lead(3, 6);
   primaries.resign(2);
   await time.sleep(1);
   assert.deepEqual(told, [
     {
       type: "primaries",
       entries: [
-        { partition: 1, term: 4, genesis: "g" },
-        { partition: 3, term: 6, genesis: "g" },
+        { partition: 1, term: 4 },
+        { partition: 3, term: 6 },
       ],
     },
   ]);
@@ -181,9 +181,9 @@ void test("what a node begins to lead is told at once, and what follows soon in 
   assert.equal(routes.primaryOf(3), "b");
   assert.deepEqual(changed, [1, 2, 3, 3]);
   // What follows soon is gathered, and told once.
-  primaries.lead(4, 1, "g");
+  primaries.lead(4, 1);
   await time.sleep(1);
-  primaries.lead(5, 1, "g");
+  primaries.lead(5, 1);
   await time.sleep(1);
   assert.equal(told.length, 1);
   await time.sleep(20);
@@ -191,7 +191,7 @@ void test("what a node begins to lead is told at once, and what follows soon in 
     told.slice(1).map(({ entries }) => entries.map(({ partition }) => partition)),
     [[4, 5]],
   );
-  primaries.lead(6, 1, "g");
+  primaries.lead(6, 1);
   await time.sleep(1);
   assert.equal(told.length, 3);
 });

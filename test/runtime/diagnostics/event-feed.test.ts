@@ -181,7 +181,6 @@ void test("a role is told when it begins and ends, however often it is confirmed
       serving,
       term,
       primary: "a#1",
-      genesis: "",
     };
     roleChanges.roleChanged(7, roleChange);
   };

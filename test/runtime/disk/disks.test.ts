@@ -166,7 +166,7 @@ test("a node that has lost its disk founds no cluster beside one that waits for 
   for (const id of nodes) cluster.powerOff(id);
   cluster.disks.delete("a");
   const back = (id: string): void => {
-    cluster.start(id, { join: nodes.filter((other) => other !== id), createWith: 2 });
+    cluster.start(id, { join: nodes, createWith: 2 });
   };
   back("a");
   back("b");

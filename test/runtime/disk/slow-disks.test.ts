@@ -66,8 +66,7 @@ async function started(ids: readonly string[]) {
     hasDisks: true,
   });
   const { time } = cluster;
-  const start = (id: string) =>
-    cluster.start(id, { join: ids.filter((other) => other !== id), createWith: ids.length });
+  const start = (id: string) => cluster.start(id, { join: ids, createWith: ids.length });
   ids.forEach(start);
   await time.sleep(10_000);
   const client = await time.settled(cluster.connect<typeof functions>(ids));

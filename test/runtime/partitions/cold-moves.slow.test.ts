@@ -79,19 +79,3 @@ for (const behind of [0, 1]) {
     await assertLeadsAll(followers.find(leads)!);
   });
 }
-
-test("the cold keys of the younger of two clusters are read as they are merged", async () => {
-  const { cluster, time, replica, readCount, start, fill, assertLeadsAll } = await stage();
-  cluster.network.split(["a"], ["b"]);
-  await start(["a"]);
-  await start(["b"], ["a"]);
-  await fill("b");
-  const before = readCount("b");
-  cluster.network.heal();
-  cluster.network.paths.setAllLinks({ delayMs: () => 1, bytesPerMs: 2_000 });
-  for (let step = 0; step < 6_000 && replica("b").forkCommits === 0; step++) await time.sleep(10);
-  assert.equal(replica("b").forkCommits, keys.length);
-  assert.ok(readCount("b") - before < 0.75 * keys.length);
-  await time.sleep(60_000);
-  await assertLeadsAll(replica("a").role === "primary" ? "a" : "b");
-});

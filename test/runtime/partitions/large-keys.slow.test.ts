@@ -5,7 +5,7 @@ import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { chunksOf } from "../../../src/model/chunked.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
-import { slowTest, variants } from "../../support/is-thorough.ts";
+import { variants } from "../../support/is-thorough.ts";
 
 const rowBytes = 500_000;
 const rowCount = 36;
@@ -108,25 +108,6 @@ for (const [missed, wanted] of variants([
     }
   });
 }
-
-slowTest(
-  "a large key of the younger of two clusters is merged, replicated and logged",
-  async () => {
-    const { cluster, time, key, start, fill, assertHeld } = await stage();
-    cluster.network.split(["a", "b"], ["c"]);
-    await start(["a", "b"]);
-    await start(["c"], ["a"]);
-    await time.settled(key("a").note("x"));
-    await fill("c");
-    cluster.network.heal();
-    await time.sleep(60_000);
-    const all = ["a", "b", "c"];
-    await assertHeld(all, rowCount + 1);
-    for (const id of all) cluster.powerOff(id);
-    await start(all);
-    await assertHeld(all, rowCount + 1);
-  },
-);
 
 test("both sides of a split keep their rows, and the key is not sent again", async () => {
   const { cluster, time, key, start, fill, slowLinks, transfers, assertHeld } = await stage();

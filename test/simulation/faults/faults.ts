@@ -3,7 +3,8 @@
  * records what the judge must know. Faults overlap and end in any order.
  */
 import type { NodeId, PartitionId } from "../../../src/model/ids.ts";
-import { randomBelow } from "../../../src/model/random.ts";
+import { randomBelow, type Random } from "../../../src/model/random.ts";
+import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import type {
   Life,
   SimulatedCluster,
@@ -29,6 +30,8 @@ const stormCutMs = 6_000;
 /** Calls right before a power cut, and for how long they go on. */
 const lastCalls = { count: 12, withinMs: 150 };
 const slowDiskMs = 200;
+/** Where nodes get isolated, this share of the starting ones reach no other node for so long. */
+const lateStart = { share: 0.5, msMin: 2_000, msMax: 15_000 };
 /** The least time between the end of a lone fault and the beginning of the next. */
 const lonePauseMs = 3_000;
 
@@ -53,8 +56,9 @@ export class Faults {
   crashCount = 0;
   /** Processes that ended, in order or not: what they held alone is gone. */
   endCount = 0;
-  /** After a wipe: so many nodes create the cluster anew. */
-  #createWith: number | undefined;
+  /** After a wipe: the nodes that create the cluster anew. */
+  #wiped: readonly NodeId[] = [];
+  readonly #lateRandom: Random;
   /** The worst of a storm, or a power cut, is still to come. */
   #isStormy = false;
   #isSupervising = true;
@@ -86,6 +90,7 @@ export class Faults {
     this.#network = new NetworkFaults(this.#ledger, clients);
     this.#half = new HalfFaults(this.#ledger, clients, scenario.hasLoneFaults);
     this.#health = new Health(cluster);
+    this.#lateRandom = seededRandom(cluster.time.seed, "late starts");
     this.#ambush = {
       ledger: this.#ledger,
       network: this.#network,
@@ -291,13 +296,12 @@ export class Faults {
     const { state } = this.#cluster.life(id);
     if (state === "up" || state === "paused") return;
     // Whoever dies while the cluster begins anew is needed for that, when it is back, as before.
-    const createWith = this.#cluster.running().some(({ parts }) => parts.bootstrap.exists)
-      ? undefined
-      : this.#createWith;
+    const isReborn = this.#wiped.length > 0 && this.#ledger.members().length === 0;
     this.#ledger.note(`restart ${id}`);
     this.#ledger.changedAt = this.#ledger.now;
-    const join = [...this.#cluster.lives.keys()].filter((other) => other !== id);
-    this.#start(id, { join, ...(createWith === undefined ? {} : { createWith }) });
+    const others = [...this.#cluster.lives.keys()].filter((other) => other !== id);
+    if (isReborn) this.#start(id, { join: this.#wiped, createWith: this.#wiped.length });
+    else this.#start(id, { join: others });
     this.#ledger.trouble(id, this.#ledger.now);
   }
 
@@ -384,7 +388,12 @@ export class Faults {
       bucket: this.#scenario.bucket?.options,
     });
     const isReborn = options.createWith !== undefined;
-    if (!isReborn) platform.jumpWallClock(this.#wallOffMs.get(id) ?? 0);
+    if (isReborn) return;
+    platform.jumpWallClock(this.#wallOffMs.get(id) ?? 0);
+    const mayBeLate = this.#scenario.faults.includes("isolate") && !this.#ledger.isOver;
+    if (!mayBeLate || this.#lateRandom() >= lateStart.share) return;
+    const durationMs = lateStart.msMin + this.#lateRandom() * (lateStart.msMax - lateStart.msMin);
+    this.#network.seclude(id, durationMs, "late start:");
   }
 
   #join(): boolean {
@@ -393,7 +402,11 @@ export class Faults {
     const id = `n${known + 1}`;
     this.#ledger.note(`join ${id}`);
     if (this.#scenario.faults.includes("clock-jump")) this.#wallOffMs.set(id, this.#drawJump());
-    this.#start(id, { join: [...this.#cluster.lives.keys()] });
+    const { hasDisks, faults } = this.#scenario;
+    // A list that includes the node allows a new cluster if most of the listed nodes lose all they have.
+    const isListed =
+      hasDisks && !faults.includes("lost-disk") && this.#ledger.members().length === known;
+    this.#start(id, { join: [...this.#cluster.lives.keys(), ...(isListed ? [id] : [])] });
     this.#ledger.trouble(id, this.#ledger.now);
     return true;
   }
@@ -470,7 +483,7 @@ export class Faults {
     const living = this.#ledger.living();
     this.#loses();
     for (const life of living) this.#kill(life);
-    if (!this.#scenario.hasDisks) this.#createWith = living.length;
+    if (!this.#scenario.hasDisks) this.#wiped = living.map(({ id }) => id);
     // Not those that are down already: with them they could not all see each other.
     this.#ledger.after(this.#ledger.lasting(30, 2_000), () => {
       for (const { id } of living) this.#restart(id);

@@ -19,6 +19,12 @@ export class NetworkFaults {
     return this.#cutPaths(pairs, durationMs, `${what} ${host}`);
   }
 
+  /** It neither reaches nor hears any node; its clients notice nothing. */
+  seclude(host: string, durationMs: number, what: string): () => void {
+    const pairs = others(this.#nodes(), host).flatMap((other) => both(host, other));
+    return this.#cutPaths(pairs, durationMs, `${what} ${host}`);
+  }
+
   /** It reaches every node and hears none; its clients notice nothing. */
   deafen(host: string, durationMs: number): () => void {
     const pairs = others(this.#nodes(), host).map((other) => [other, host] as const);

@@ -9,6 +9,7 @@ export const invariants = {
   M2: "after the faults stop all views are equal within 60 s",
   M3: "no node is declared dead while neither it nor the network is at fault",
   M4: "a link that is merely slow causes no takeover",
+  M5: "no node creates a second cluster, however long those that it should join are silent",
   P1: "an acknowledged call stays",
   P2: "a call takes effect at most once, unless its caller agreed to degraded service",
   P3: "after the faults stop the cluster comes to rest, and terms do not chase each other",

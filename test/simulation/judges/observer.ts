@@ -124,6 +124,8 @@ export class Observer {
       const isAlive = life.state === "up" || life.state === "paused";
       if (isAlive && life.node !== undefined) this.majority.look(life.node);
     }
+    const clusters = new Set(nodes.flatMap(({ parts }) => parts.fence.genesis ?? []));
+    this.#violations.check("M5", clusters.size <= 1, () => `there are ${[...clusters].join(", ")}`);
     for (const node of nodes) {
       this.#watchBounds(node);
       this.#countForks(node);

@@ -18,6 +18,7 @@ const needs: readonly Need[] = [
     /watche|^only-one-reader|^personal-|^reports-|^sync-|^searches-miss/,
   ],
   [(s) => s.claimBurstCount > 0, /^claims-/],
+  [(s) => !s.bucket && s.faults.includes("isolate") && s.faults.includes("join"), /^joiner-/],
   [(s) => s.deployCount > 0, /old-code/],
   [(s) => s.searchCount > 0, /^stale-index/],
   [(s) => s.faults.includes("crash") || s.faults.includes("leave"), /^stale-index-of-a-follower/],

@@ -13,7 +13,7 @@ export const cursorFunction = "latticework.cursor";
 export const secretsName = entityName(cursorFunction, "secrets");
 
 const exchangeOperation = "(cursor-exchange)";
-/** The secrets form a set, so that clusters which began apart keep each other's cursors when they merge. */
+/** The secrets form a set, so that a merge of two copies keeps the cursors of both valid. */
 const shape = { secrets: crdt.set<string>() };
 
 /** The secrets that a node has, and the one to store if there is none at all. */

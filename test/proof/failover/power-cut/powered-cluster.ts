@@ -17,7 +17,6 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { cutPower, type PowerCut } from "../../../../scripts/cluster/faults/cut-power.ts";
-import { majority } from "../../../../src/model/acks.ts";
 import { randomBelow, type Random } from "../../../../src/model/random.ts";
 import { monotonicMs } from "../../../support/monotonic.ts";
 import { RealCluster, type RealClusterOptions } from "../../../support/real-cluster.ts";
@@ -59,20 +58,16 @@ export class PoweredCluster {
     const { random, lateSyncMs, ...others } = options;
     const folder = mkdtempSync(path.join(tmpdir(), "latticework-disks-"));
     const late = lateSyncMs === undefined ? [] : ["--late-sync", String(lateSyncMs)];
-    let isFounded = false;
     const nodeArgs = (index: number): readonly string[] => {
       const { data, record } = disk(folder, index);
       return [
         ...["--data-dir", data, "--cuttable", record, ...late],
         // A disk knows its node's id, if it is there and whole.
         ...(existsSync(data) && index !== unlucky ? [] : ["--id", `node-${index}`]),
-        // Without it a node that has lost its disk and finds nobody would found a cluster of its own.
-        ...(isFounded ? ["--min-nodes", String(majority(others.nodes))] : []),
       ];
     };
     try {
       const cluster = await RealCluster.start({ ...others, nodeArgs });
-      isFounded = true;
       return new PoweredCluster(cluster, folder, random);
     } catch (error) {
       rmSync(folder, { recursive: true });
