@@ -192,8 +192,10 @@ export class Supervisor implements WatchedNodes {
     this.#tend();
   }
 
-  get #endsWithLastNode(): boolean {
-    return !this.#plan.hasDisks && this.#plan.join.length === 0;
+  /** Ends the starting nodes, which would wait forever for a cluster that has died with its last node. */
+  #endJoiners(): void {
+    if (this.#plan.hasDisks || this.#plan.join.length > 0) return;
+    for (const { process } of this.#slots) process?.kill();
   }
 
   #ended(slot: Slot, how: Ending): void {
@@ -205,19 +207,19 @@ export class Supervisor implements WatchedNodes {
       this.kill();
       return;
     }
-    if (this.#phase === "running") {
-      const isLast = this.serving.length === 0;
-      // An exit code during startup points to a fault in the files; a signal does not.
-      const hasFailed = slot.ready === undefined && typeof how === "number";
-      const isInVain = hasFailed || slot.crashCount >= crashesMax || (this.#isRefused && !isLast);
-      slot.fate = isDrained ? "drained" : isInVain ? "waits" : "restarts";
-      this.#events.ended(addressOf(slot), how, slot.fate, isLast);
-      if (this.#slots.every(({ fate }) => fate === "drained")) this.kill();
-      // Nodes that are still starting would wait forever for the cluster that has just ended.
-      else if (slot.ready !== undefined && isLast && this.#endsWithLastNode)
-        for (const { process } of this.#slots) process?.kill();
-    }
+    if (this.#phase === "running") this.#decideFate(slot, how, isDrained);
     this.#tend();
+  }
+
+  #decideFate(slot: Slot, how: Ending, isDrained: boolean): void {
+    const isLast = this.serving.length === 0;
+    // An exit code during startup points to a fault in the files; a signal does not.
+    const hasFailed = slot.ready === undefined && typeof how === "number";
+    const isInVain = hasFailed || slot.crashCount >= crashesMax || (this.#isRefused && !isLast);
+    slot.fate = isDrained ? "drained" : isInVain ? "waits" : "restarts";
+    this.#events.ended(addressOf(slot), how, slot.fate, isLast);
+    if (this.#slots.every(({ fate }) => fate === "drained")) this.kill();
+    else if (slot.ready !== undefined && isLast) this.#endJoiners();
   }
 }
 

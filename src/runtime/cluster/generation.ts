@@ -138,6 +138,7 @@ export class GenerationFence {
     const isOlder = beganAt(theirs) < beganAt(own);
     if (own.isBlank && (isOlder || !theirs.isBlank)) this.#giveWay(address);
     if (this.#isGivingWay) return refusal("not_ready", "it is giving up a cluster of its own");
+    if (own.genesis === undefined) return refusal("other_cluster", refusalText);
     if (theirs.isBlank || (own.isFounder && isOlder)) {
       // Only the peer can tell who gives way, and it does so when it is dialled.
       this.#options.links.dial(address);
