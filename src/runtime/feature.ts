@@ -136,7 +136,7 @@ export interface Runtime extends TurnServices {
   readonly dial: (address: string) => void;
   readonly fence: Pick<
     GenerationFence,
-    "generation" | "genesis" | "heldAt" | "begin" | "hold" | "resume" | "heard"
+    "generation" | "genesis" | "heldAt" | "begin" | "hold" | "resume" | "learn"
   >;
   readonly clients: Pick<
     ClientSessions,

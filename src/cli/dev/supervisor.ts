@@ -158,8 +158,10 @@ export class Supervisor implements WatchedNodes {
     const isResuming = this.#phase === "running" ? this.#plan.hasDisks : this.#plan.isResumed;
     for (const slot of this.#slots) {
       if (slot.process !== undefined || slot.fate !== "restarts") continue;
-      const others = this.#slots.filter((other) => other !== slot);
-      if (isResuming) this.#launch(slot, others.map(addressOf));
+      // If all folders are empty, the first node creates the cluster, so its list leads to itself.
+      const mayCreate = slot === this.#slots[0] && this.#plan.join.length === 0;
+      const listed = this.#slots.filter((each) => each !== slot || mayCreate);
+      if (isResuming) this.#launch(slot, listed.map(addressOf));
       else if (serving.length > 0 || !isAnyAlive()) this.#launch(slot, serving);
     }
     if (this.#phase === "running") writeDevRecord(this.#slots.map(addressOf), serving);
@@ -190,6 +192,12 @@ export class Supervisor implements WatchedNodes {
     this.#tend();
   }
 
+  /** Ends the starting nodes, which would wait forever for a cluster that has died with its last node. */
+  #endJoiners(): void {
+    if (this.#plan.hasDisks || this.#plan.join.length > 0) return;
+    for (const { process } of this.#slots) process?.kill();
+  }
+
   #ended(slot: Slot, how: Ending): void {
     const { isDrained, wasReplaced } = slot.process!;
     slot.wasReplaced = wasReplaced;
@@ -199,16 +207,19 @@ export class Supervisor implements WatchedNodes {
       this.kill();
       return;
     }
-    if (this.#phase === "running") {
-      const isLast = this.serving.length === 0;
-      // An exit code during startup points to a fault in the files; a signal does not.
-      const hasFailed = slot.ready === undefined && typeof how === "number";
-      const isInVain = hasFailed || slot.crashCount >= crashesMax || (this.#isRefused && !isLast);
-      slot.fate = isDrained ? "drained" : isInVain ? "waits" : "restarts";
-      this.#events.ended(addressOf(slot), how, slot.fate, isLast);
-      if (this.#slots.every(({ fate }) => fate === "drained")) this.kill();
-    }
+    if (this.#phase === "running") this.#decideFate(slot, how, isDrained);
     this.#tend();
+  }
+
+  #decideFate(slot: Slot, how: Ending, isDrained: boolean): void {
+    const isLast = this.serving.length === 0;
+    // An exit code during startup points to a fault in the files; a signal does not.
+    const hasFailed = slot.ready === undefined && typeof how === "number";
+    const isInVain = hasFailed || slot.crashCount >= crashesMax || (this.#isRefused && !isLast);
+    slot.fate = isDrained ? "drained" : isInVain ? "waits" : "restarts";
+    this.#events.ended(addressOf(slot), how, slot.fate, isLast);
+    if (this.#slots.every(({ fate }) => fate === "drained")) this.kill();
+    else if (slot.ready !== undefined && isLast) this.#endJoiners();
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * Gives a cluster a new identity (generation) before data from another cluster is loaded, so that
- * nodes of that other cluster cannot join it.
+ * none of its nodes gives way to that other cluster.
  */
 import { patiently, type Cluster } from "./cluster.ts";
 

@@ -18,7 +18,7 @@ export function pauseOperations(runtime: Runtime) {
   return {
     ...answering(hasKeysRequest, () => hasKeys(runtime)),
     ...answering(generationRequest, ({ input }) => {
-      runtime.fence.heard(input);
+      runtime.fence.learn(input);
       return null;
     }),
   };
