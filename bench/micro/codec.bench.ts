@@ -20,6 +20,7 @@ const call: CallMessage = {
   metadata: { ...plainMetadata, caller: "V1StGXR8_Z5jdHi6B-myT", number: 123_456 },
   received: 123_456,
   settled: 0,
+  order: undefined,
   timeoutMs: 5_000,
   retry: false,
   degradedAllowed: false,

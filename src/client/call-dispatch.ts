@@ -172,6 +172,7 @@ export class CallDispatch {
       timeoutMs: Math.max(1, Math.ceil(call.deadlineAt - now)),
       received: call.number === 0 ? 0 : this.#engine.received(call),
       settled: call.number === 0 ? 0 : this.#engine.settled,
+      order: this.#engine.orderOf(call, this.#caller),
       retry: attempts?.mayHaveRun === true,
       degradedAllowed: call.degradedAllowed,
       piped: request.laterStages !== undefined,

@@ -68,6 +68,13 @@ export function crowdedError(call: FailedCall, node: string): LatticeError {
   return new LatticeError("overloaded", `${title(call)}: ${why}; it was not sent`, names(call));
 }
 
+/** Builds the error for a call whose time ran out behind an earlier call to its key. */
+export function heldError(call: FailedCall): LatticeError {
+  const why = `an earlier call to this key was still being retried after ${call.totalMs} ms`;
+  const details = { ...names(call), indeterminate: call.attemptsSoFar().mayHaveRun };
+  return new LatticeError("deadline_exceeded", `${title(call)}: ${why}`, details);
+}
+
 export function deadlineError(call: FailedCall, node: string, problem: string): LatticeError {
   const asked = node === "" ? "no node could be reached" : `no reply from ${node}`;
   const because = problem === "" ? "" : ` (last: ${problem})`;

@@ -6,7 +6,6 @@
 import type { DeadlineWheel } from "../platform/deadline-wheel.ts";
 import { pause } from "../platform/pause.ts";
 import type { Platform } from "../platform/platform.ts";
-import type { CallEngine } from "../routing/call-engine.ts";
 import type { InspectedMessage } from "../wire/messages.ts";
 import type { CallDispatch } from "./call-dispatch.ts";
 import type { PendingCall } from "./pending-call.ts";
@@ -21,10 +20,9 @@ const closeLookMs = 20;
 export type Inspect = () => boolean | Promise<boolean>;
 
 export class CallGate {
-  /** Whether new calls must go through `begin`. */
+  /** Whether new calls must go through `begin` and `pass`. */
   isInUse = false;
   readonly #platform: Platform;
-  readonly #engine: CallEngine<PendingCall, number>;
   readonly #deadlines: DeadlineWheel;
   readonly #dispatch: CallDispatch;
   /** The calls that wait for the end of the current pause, if there is one. */
@@ -38,14 +36,8 @@ export class CallGate {
   #lastRound = 0;
   #isClosing = false;
 
-  constructor(
-    platform: Platform,
-    engine: CallEngine<PendingCall, number>,
-    deadlines: DeadlineWheel,
-    dispatch: CallDispatch,
-  ) {
+  constructor(platform: Platform, deadlines: DeadlineWheel, dispatch: CallDispatch) {
     this.#platform = platform;
-    this.#engine = engine;
     this.#deadlines = deadlines;
     this.#dispatch = dispatch;
   }
@@ -94,21 +86,13 @@ export class CallGate {
   }
 
   begin(call: PendingCall): void {
-    const isDelaying = this.#hasDelayed() || this.#held !== undefined;
-    this.isInUse = isDelaying || this.#followed !== undefined;
+    this.isInUse = this.#hasDelayed() || this.#held !== undefined || this.#followed !== undefined;
     this.note(() => this.#inspect(call));
-    // Ordered calls leave one by one, so after a pause a later call would overtake them.
-    if (isDelaying && this.#engine.hasOrdered(call))
-      call.request = { ...call.request, options: { ...call.request.options, ordered: true } };
-    if (this.#engine.begin(call)) this.pass(call);
   }
 
-  /**
-   * Sends a call whose turn has come, or holds it back.
-   * @param previous the ordered call for which it has waited, if any
-   */
-  pass(call: PendingCall, previous = call): void {
-    if (this.#delayed.has(previous) || (this.#held && !call.isQuery)) this.#delayed.add(call);
+  /** Sends a new call whose turn has come, or holds it back. */
+  pass(call: PendingCall): void {
+    if (this.#held && !call.isQuery) this.#delayed.add(call);
     if (this.#held === undefined) return this.#dispatch.send(call, this.#platform.clock.now());
     this.#deadlines.cancel(call);
     this.#held.push(call);

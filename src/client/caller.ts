@@ -25,6 +25,7 @@ import {
   crowdedError,
   deadlineError,
   failureError,
+  heldError,
   linkError,
 } from "./call-errors.ts";
 import { catalogueEntry, encodeInput, entryFor, isQuery } from "./call-preparation.ts";
@@ -118,12 +119,7 @@ export class Caller implements CallOwner {
   }
 
   useGate(create: typeof CallGate): CallGate {
-    return (this.gate ??= new create(
-      this.#platform,
-      this.#engine,
-      this.#deadlines,
-      this.#dispatch,
-    ));
+    return (this.gate ??= new create(this.#platform, this.#deadlines, this.#dispatch));
   }
 
   /** The number of calls that have not settled yet. */
@@ -162,8 +158,18 @@ export class Caller implements CallOwner {
     if (signal !== undefined) this.#listen(call, signal);
     this.#waitTimer ??= this.#platform.timers.after(checkEveryMs, this.#waited);
     if (this.gate?.isInUse) this.gate.begin(call);
-    else if (this.#engine.begin(call)) this.#dispatch.send(call, call.startedAt);
+    this.#engine.begin(call);
+    this.#send(call, call.startedAt);
   };
+
+  /** Sends a call unless an earlier one holds it back, and then the calls that have waited behind it. */
+  #send(first: PendingCall, now: number): void {
+    let call: PendingCall | undefined = first;
+    for (; call !== undefined && this.#engine.mayLeave(call); call = this.#engine.behind(call)) {
+      if (this.gate?.isInUse && !call.wasSent) this.gate.pass(call);
+      else this.#dispatch.send(call, now);
+    }
+  }
 
   #prepare(
     request: HandleCall,
@@ -174,7 +180,8 @@ export class Caller implements CallOwner {
       throw new LatticeError("cancelled", "this client is closed: connect a new one");
     }
     const { functionName, key, operation, options } = request;
-    const entry = entryFor(catalogueEntry(this.#table, functionName), operation);
+    const listed = catalogueEntry(this.#table, functionName);
+    const entry = entryFor(listed, operation);
     const query = isQuery(entry, operation);
     if (entry.stateless) checkStatelessCall(functionName, options);
     const input = encodeInput(entry, operation, request.input);
@@ -191,6 +198,7 @@ export class Caller implements CallOwner {
       isQuery: query,
       number: isNumbered ? sequence : 0,
       sequence,
+      isOrdered: (isNumbered || isKeyed) && !query && !listed.stateless,
       startedAt: this.#platform.clock.now(),
       totalMs: totalMsOf(deadlineMs, options.timeoutMs),
       resolve,
@@ -290,11 +298,11 @@ export class Caller implements CallOwner {
         this.#settle(call, true);
         return false;
       case "agree":
-        if (link?.isReady === true) this.#dispatch.sendTo(call, link, now);
-        else this.#dispatch.send(call, now);
+        if (link?.isReady === true && call.hold === "none") this.#dispatch.sendTo(call, link, now);
+        else this.#send(call, now);
         return true;
       case "elsewhere":
-        this.#dispatch.send(call, now);
+        this.#send(call, now);
         return true;
       case "wait":
         this.#retries.add(new Retry(this.#again, call), decision.delayMs);
@@ -303,7 +311,8 @@ export class Caller implements CallOwner {
   }
 
   readonly #again = (call: PendingCall): void => {
-    if (!call.isOver) this.#dispatch.send(call, this.#platform.clock.now());
+    const isWaiting = call.hold === "back-off" || call.hold === "behind";
+    if (isWaiting && !call.isOver) this.#send(call, this.#platform.clock.now());
   };
 
   /** Fails a call whose deadline has passed. */
@@ -312,7 +321,8 @@ export class Caller implements CallOwner {
     const node = call.isSent && link !== undefined ? link.node : "";
     if (node !== "") link?.doubt(true);
     this.#settle(call, false);
-    if (!call.wasSent && link?.isReady === true) call.reject(crowdedError(call, link.node));
+    if (call.hold === "behind") call.reject(heldError(call));
+    else if (!call.wasSent && link?.isReady === true) call.reject(crowdedError(call, link.node));
     else call.reject(deadlineError(call, node, link?.problem ?? this.#links.problem()));
   }
 
@@ -338,9 +348,7 @@ export class Caller implements CallOwner {
     this.#leave(call, true);
     this.#slots.remove(call, answered);
     call.stopListening?.();
-    if (next === undefined) return;
-    if (this.gate) this.gate.pass(next, call);
-    else this.#dispatch.send(next, this.#platform.clock.now());
+    if (next !== undefined) this.#send(next, this.#platform.clock.now());
   }
 
   /** Sends the calls that were waiting for room on this link. */
@@ -404,7 +412,7 @@ export class Caller implements CallOwner {
       else if (call.isSent) this.#abandon(call, call.link!);
       this.#leave(call, false);
       call.tried = noneTried;
-      this.#dispatch.send(call, now);
+      this.#send(call, now);
     }
     const links = new Set([...this.#abandoned.values()].map(([link]) => link));
     for (const link of links) this.#dispatch.reroute(link, now);
@@ -437,7 +445,7 @@ export class Caller implements CallOwner {
   }
 
   #fail(error: LatticeError, isMeant: (call: PendingCall) => boolean): void {
-    // Newest first, or the end of an ordered call would send the next.
+    // Newest first, or the end of a call would send the one behind it.
     for (const call of this.#engine.open().reverse()) {
       if (!isMeant(call)) continue;
       const indeterminate = call.attempts?.mayHaveRun === true || (call.isSent && !call.isQuery);

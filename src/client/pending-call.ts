@@ -8,7 +8,7 @@ import type { HandleCall } from "../definition/calling/handle.ts";
 import type { WhenSplit } from "../model/acks.ts";
 import { callId, entityName } from "../model/ids.ts";
 import { notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
-import type { Call } from "../routing/call-engine.ts";
+import type { Call, Hold } from "../routing/call-engine.ts";
 import { noProgress, type CallProgress } from "../routing/retry-policy.ts";
 import { noneTried } from "../routing/target.ts";
 import type { CatalogueEntry } from "../wire/messages.ts";
@@ -37,6 +37,7 @@ export interface CallStart {
   readonly number: number;
   /** The call's sequence number, which increases with every call that the client makes. */
   readonly sequence: number;
+  readonly isOrdered: boolean;
   readonly startedAt: number;
   readonly totalMs: number;
   readonly resolve: (value: unknown) => void;
@@ -48,13 +49,14 @@ export interface CallStart {
  */
 export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   readonly #owner: CallOwner;
-  request: HandleCall;
+  readonly request: HandleCall;
   readonly #entry: CatalogueEntry;
   readonly partition: number;
   readonly input: Uint8Array;
   readonly isQuery: boolean;
   readonly number: number;
   readonly sequence: number;
+  readonly isOrdered: boolean;
   startedAt: number;
   readonly totalMs: number;
   readonly resolve: (value: unknown) => void;
@@ -96,7 +98,7 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   tried: readonly number[] = noneTried;
   previous: PendingCall | undefined = undefined;
   next: PendingCall | undefined = undefined;
-  nextInOrder: PendingCall | undefined = undefined;
+  hold: Hold = "none";
   older: PendingCall | undefined = undefined;
   newer: PendingCall | undefined = undefined;
   newest: PendingCall | undefined = undefined;
@@ -112,6 +114,7 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
     this.isQuery = start.isQuery;
     this.number = start.number;
     this.sequence = start.sequence;
+    this.isOrdered = start.isOrdered;
     this.startedAt = start.startedAt;
     this.totalMs = start.totalMs;
     this.resolve = start.resolve;
@@ -173,10 +176,6 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   /** Whether the call resolves with a full `Reply` instead of the bare result. */
   get isFull(): boolean {
     return this.request.options.reply === "full";
-  }
-
-  get isOrdered(): boolean {
-    return this.request.options.ordered === true;
   }
 
   get deadlineAt(): number {

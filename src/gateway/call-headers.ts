@@ -7,7 +7,7 @@ import { didYouMean } from "../definition/checks/known-names.ts";
 import { LatticeError } from "../model/error.ts";
 import type { HttpHeaders } from "../transport/http.ts";
 
-type OptionName = keyof CallOptions;
+type OptionName = keyof typeof callRules;
 
 const ownPrefix = "lattice-";
 /** The call options that have no header, because they affect only the caller's own process. */

@@ -127,6 +127,7 @@ function callOf(attempt: HttpAttempt, options: CallOptions, principal: string): 
     timeoutMs: attempt.timeoutMs,
     received: name.number,
     settled: name.number,
+    order: undefined,
     retry: attempt.retry,
     degradedAllowed: attempt.degradedAllowed,
     piped: false,

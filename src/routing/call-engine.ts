@@ -9,10 +9,15 @@
  *
  * A call keeps its number over all attempts, which makes a retry harmless, and each attempt says
  * which earlier numbers are over (RIFL: Lee et al., SOSP 2015).
+ *
+ * *Ordered* calls to one key take effect in the order of their numbers. Each attempt names the
+ * previous call, and the key refuses it as `early` if that has not run (`runtime/turns/call-order.ts`).
+ * To make that rare, a call leaves only once the previous one is on its way. It never waits for that
+ * one's answer, which may depend on it.
  */
 import { assert } from "../model/assert.ts";
-import { entityName, type EntityName } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
+import type { CallOrder } from "../wire/messages.ts";
 import { RetryBudget } from "./retry-budget.ts";
 import { RetryPolicy, type AttemptEnd, type CallProgress, type Decision } from "./retry-policy.ts";
 import { noneTried } from "./target.ts";
@@ -25,11 +30,14 @@ import { UnsettledCalls, type UnsettledCall } from "./unsettled-calls.ts";
  */
 export interface Call<Self, Target> extends UnsettledCall<Self> {
   /**
-   * The call's sequence number for deduplication, from `nextNumber`. It is 0 if the call is not
-   * deduplicated, or was not numbered by this engine.
+   * The call's `sequence`, if it is deduplicated by that. It is 0 if the call is not deduplicated,
+   * has an idempotency key, or was not numbered by this engine.
    */
   readonly number: number;
-  /** Whether the call is sent only after the earlier ordered calls to its entity have ended. */
+  /**
+   * Whether the call must take effect in order. Of the numbered calls that have one caller id and one
+   * entity, either all are ordered or none.
+   */
   readonly isOrdered: boolean;
   readonly deadlineAt: number;
   /**
@@ -44,8 +52,21 @@ export interface Call<Self, Target> extends UnsettledCall<Self> {
   tried: readonly Target[];
   previous: Self | undefined;
   next: Self | undefined;
-  nextInOrder: Self | undefined;
+  hold: Hold;
 }
+
+/** Why a call holds back the later ordered calls to its entity. */
+export type Hold =
+  /** It does not: it is on its way. */
+  | "none"
+  /** It is on its way, but will be refused, because the call before it was early. */
+  | "doomed"
+  /** It waits for the end of a back-off. */
+  | "back-off"
+  /** It leaves as soon as the call before it has left or ended. */
+  | "behind";
+
+const firstInOrder: CallOrder = { after: 0, keyed: undefined };
 
 export type AttemptFailure = Pick<AttemptEnd, "code" | "indeterminate" | "retryAfterMs">;
 
@@ -53,11 +74,8 @@ export class CallEngine<C extends Call<C, Target>, Target> {
   readonly #hasUntried: (call: C) => boolean;
   readonly #budget = new RetryBudget();
   readonly #policy: RetryPolicy;
-  readonly #unsettled = new UnsettledCalls<C>();
-  /**
-   * The queue of ordered calls to each entity. The first has been sent, and the others wait for it.
-   */
-  readonly #ordered = new Map<EntityName, { first: C; last: C }>();
+  readonly #ordered = new UnsettledCalls<C>();
+  readonly #unordered = new UnsettledCalls<C>();
   #newest: C | undefined;
   #oldestNumbered: C | undefined;
   #lastNumber = 0;
@@ -78,12 +96,24 @@ export class CallEngine<C extends Call<C, Target>, Target> {
 
   /** The number below which all of this caller's calls have ended. */
   get settled(): number {
-    return this.#oldestNumbered?.number ?? this.#lastNumber + 1;
+    return this.#oldestNumbered?.sequence ?? this.#lastNumber + 1;
   }
 
   /** The number below which all of this caller's calls to the same entity as `call` have ended. */
   received(call: C): number {
-    return this.#unsettled.received(call);
+    return this.#tableOf(call).received(call);
+  }
+
+  #tableOf(call: C): UnsettledCalls<C> {
+    return call.isOrdered ? this.#ordered : this.#unordered;
+  }
+
+  /** Returns what an attempt says about its call's order. */
+  orderOf(call: C, caller: string): CallOrder | undefined {
+    if (!call.isOrdered) return undefined;
+    const after = call.older?.sequence ?? 0;
+    if (call.number > 0) return after === 0 ? firstInOrder : { after, keyed: undefined };
+    return { after, keyed: { caller, number: call.sequence, received: this.received(call) } };
   }
 
   /** Returns the pending calls, oldest first. */
@@ -93,21 +123,31 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     return calls.reverse();
   }
 
-  /**
-   * Registers a call, and returns whether it may be sent now. If not, `end` returns it when its
-   * turn comes.
-   */
-  begin(call: C): boolean {
-    if (call.number > 0) {
-      assert(call.number === this.#lastNumber, "calls begin in the order of their numbers");
+  begin(call: C): void {
+    if (hasSequence(call)) {
+      assert(call.sequence === this.#lastNumber, "calls begin in the order of their numbers");
       this.#oldestNumbered ??= call;
-      this.#unsettled.begin(call);
+      this.#tableOf(call).begin(call);
     }
     this.#budget.earn();
     call.previous = this.#newest;
     if (this.#newest !== undefined) this.#newest.next = call;
     this.#newest = call;
-    return !call.isOrdered || this.#enqueue(call);
+  }
+
+  /**
+   * Returns whether an attempt may leave now; required before each. If not, `behind` or `end` returns
+   * the call when its turn comes.
+   */
+  mayLeave(call: C): boolean {
+    const isHeld = call.isOrdered && call.older !== undefined && call.older.hold !== "none";
+    call.hold = isHeld ? "behind" : "none";
+    return !isHeld;
+  }
+
+  /** Returns the call that has waited for `call` to leave or end, if there is one. */
+  behind({ newer }: C): C | undefined {
+    return newer?.hold === "behind" ? newer : undefined;
   }
 
   /**
@@ -125,15 +165,26 @@ export class CallEngine<C extends Call<C, Target>, Target> {
       remainingMs: call.deadlineAt - now,
     });
     if (decision.type === "agree") call.tried = triedBefore;
-    if (decision.type === "wait") call.tried = noneTried;
-    return decision;
+    if (decision.type !== "wait") return decision;
+    call.tried = noneTried;
+    call.hold = "back-off";
+    return failure.code === "early" ? this.#early(call, decision) : decision;
   }
 
   /**
-   * Ends a call; required once for each `begin`. Returns the next ordered call to its entity, which
-   * may be sent now.
+   * Puts an early call back behind the previous one. It needs its back-off only if that one is on its
+   * way already, and may run without being answered soon.
    */
+  #early(call: C, backOff: Decision): Decision {
+    call.hold = "behind";
+    // New calls must not follow these, or each would be early too.
+    for (let later = call.newer; later?.hold === "none"; later = later.newer) later.hold = "doomed";
+    return call.older?.hold === "none" ? backOff : { type: "elsewhere" };
+  }
+
+  /** Ends a call; required once for each `begin`. Returns the call that has waited behind it. */
   end(call: C): C | undefined {
+    const behind = this.behind(call);
     const { previous, next } = call;
     call.isOver = true;
     call.previous = undefined;
@@ -141,45 +192,17 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     if (previous !== undefined) previous.next = next;
     if (next === undefined) this.#newest = previous;
     else next.previous = previous;
-    if (call.number > 0) this.#unsettled.settle(call);
+    if (hasSequence(call)) this.#tableOf(call).settle(call);
     if (call === this.#oldestNumbered) {
       let oldest = next;
-      while (oldest?.number === 0) oldest = oldest.next;
+      while (oldest !== undefined && !hasSequence(oldest)) oldest = oldest.next;
       this.#oldestNumbered = oldest;
     }
-    return call.isOrdered ? this.#dequeue(call) : undefined;
+    return behind;
   }
+}
 
-  /** Whether an ordered call to the same entity as `call` is pending. */
-  hasOrdered(call: C): boolean {
-    return this.#ordered.has(entityName(call.functionName, call.key));
-  }
-
-  #enqueue(call: C): boolean {
-    const name = entityName(call.functionName, call.key);
-    const queue = this.#ordered.get(name);
-    if (queue === undefined) {
-      this.#ordered.set(name, { first: call, last: call });
-      return true;
-    }
-    queue.last.nextInOrder = call;
-    queue.last = call;
-    return false;
-  }
-
-  /**
-   * Removes an ended call from the head of its entity's queue, and returns the next call that has
-   * not ended.
-   */
-  #dequeue(call: C): C | undefined {
-    const name = entityName(call.functionName, call.key);
-    const queue = this.#ordered.get(name);
-    if (queue?.first !== call) return undefined;
-    let next = call.nextInOrder;
-    call.nextInOrder = undefined;
-    while (next?.isOver === true) next = next.nextInOrder;
-    if (next === undefined) this.#ordered.delete(name);
-    else queue.first = next;
-    return next;
-  }
+/** Whether nodes learn the call's sequence number. */
+function hasSequence(call: { readonly number: number; readonly isOrdered: boolean }): boolean {
+  return call.number > 0 || call.isOrdered;
 }

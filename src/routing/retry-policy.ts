@@ -13,6 +13,7 @@
  * | `overloaded` | no | after `retryAfterMs` and a back-off, while the budget lasts; sole, the call fails |
  * | `indeterminate` | unknown | after a back-off if repeatable, else the call fails |
  * | `late` (its end, by the clock there) | no | at once with a new end, unless an earlier attempt may have run |
+ * | `early` | no | after a back-off, which the call engine may cut short |
  * | anything else | as it says | the call fails |
  *
  * *Repeatable* calls are queries, and calls with (caller, number), whose repetition is answered
@@ -177,6 +178,7 @@ export class RetryPolicy {
           ? this.#wait(call, end)
           : settle;
       case "indeterminate":
+      case "early":
         return this.#wait(call, end);
       case "late":
         return this.#late(call, end);
@@ -250,6 +252,7 @@ export function errorCodeOf(code: AttemptEnd["code"], isQuery = false): ErrorCod
     case "link_lost":
     case "degraded_offered":
     case "late":
+    case "early":
       return "unavailable";
     default:
       return code;

@@ -17,7 +17,7 @@ export interface UnsettledCall<Call> {
   readonly functionName: string;
   readonly key: string;
   /** The call's sequence number, which increases with every call of its caller. */
-  readonly number: number;
+  readonly sequence: number;
   /** The previous unsettled call to the same entity. Only `UnsettledCalls` writes these links. */
   older: Call | undefined;
   newer: Call | undefined;
@@ -65,7 +65,7 @@ export class UnsettledCalls<Call extends UnsettledCall<Call>> {
    * `call`.
    */
   received(call: Call): number {
-    return call.older === undefined ? call.number : (this.#oldest(call) ?? call).number;
+    return call.older === undefined ? call.sequence : (this.#oldest(call) ?? call).sequence;
   }
 
   settle(call: Call): void {

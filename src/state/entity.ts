@@ -537,6 +537,7 @@ export class Entity implements EntityParts {
     DedupeTable,
     | "bytes"
     | "countBelow"
+    | "hasAbove"
     | "isOver"
     | "knows"
     | "lookup"

@@ -10,6 +10,7 @@ export const callFlags = {
    */
   splitServe: 2,
   splitRefuse: 4,
+  order: 8,
   outbox: 16,
   retry: 32,
   session: 64,
@@ -32,10 +33,11 @@ const allOwners = 255;
  */
 const onDisk = 254;
 
-export function flagsOf({ metadata, degradedAllowed, retry, piped }: CallMessage): number {
+export function flagsOf({ metadata, degradedAllowed, retry, piped, order }: CallMessage): number {
   return (
     (degradedAllowed ? callFlags.degradedAllowed : 0) |
     splitFlags(metadata.whenSplit) |
+    (order === undefined ? 0 : callFlags.order) |
     (metadata.outbox ? callFlags.outbox : 0) |
     (retry ? callFlags.retry : 0) |
     (metadata.inSession ? callFlags.session : 0) |

@@ -248,6 +248,8 @@ export interface CallMessage {
    * than this.
    */
   readonly settled: number;
+  /** The call's place among its caller's calls to this key, if they must take effect in order. */
+  readonly order: CallOrder | undefined;
   /** Whether the call was sent before, so that an earlier attempt may have run. */
   readonly retry: boolean;
   /** Whether the caller allows the call to be served without a majority of replicas. */
@@ -286,14 +288,24 @@ export interface ReplyMessage {
   readonly value: Uint8Array;
 }
 
+/** What a key needs to keep a caller's calls in order (`runtime/turns/call-order.ts`). */
+export interface CallOrder {
+  /** The number of the caller's previous call to this key, or 0 if that has ended. */
+  readonly after: number;
+  /** The caller and number of a call whose metadata has an idempotency key in their place. */
+  readonly keyed:
+    { readonly caller: string; readonly number: number; readonly received: number } | undefined;
+}
+
 export const replyFlags = { degraded: 1, fromDedupe: 2, seen: 4, synced: 8 } as const;
 
 /**
- * An error code, or one of two codes that the calling library handles itself. Both mean that the
+ * An error code, or one of three codes that the calling library handles itself. All mean that the
  * call had no effect. `degraded_offered`: resend with `degradedAllowed` to be served without a
  * majority. `late`: the call had already expired by the node's clock, whose time is in `data`.
+ * `early`: the caller's previous call to the key has not run yet.
  */
-export type FailureCode = ErrorCode | "degraded_offered" | "late";
+export type FailureCode = ErrorCode | "degraded_offered" | "late" | "early";
 
 export interface FailureMessage {
   readonly type: "failure";

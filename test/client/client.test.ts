@@ -499,24 +499,20 @@ test("calls and watches that share a signal listen to it once, and all end with 
   assert.equal(getEventListeners(abort.signal, "abort").length, 0);
 });
 
-test("ordered calls go one by one and keep their order over a crash", async () => {
+test("calls to one key leave together, each naming the one before, and again after a crash", async () => {
   const cluster = await FakeCluster.start();
   const client = await cluster.connect();
   const a = cluster.node("a");
   a.answer = () => (a.calls.length < 3 ? FakeCluster.value(null) : undefined);
-  const handle = client.get("cart", "alice").with({ ordered: true });
-  const done: number[] = [];
-  const all = Array.from({ length: 6 }, (_, n) =>
-    handle.add({ sku: String(n), quantity: n }).then(() => done.push(n)),
-  );
-  await cluster.until(() => a.calls.length === 3);
+  const handle = client.get("cart", "alice");
+  const all = Array.from({ length: 6 }, (_, n) => handle.add({ sku: String(n), quantity: n }));
+  await cluster.until(() => a.calls.length === 6);
   await cluster.time.sleep(50);
-  assert.equal(a.calls.length, 3, "the fourth waits for the third");
   a.crash();
   await cluster.time.settled(Promise.all(all));
-  assert.deepEqual(done, [0, 1, 2, 3, 4, 5]);
-  const numbers = cluster.node("b").calls.map((call) => call.metadata.number);
-  assert.deepEqual(numbers, [3, 4, 5, 6]);
+  const afters = (id: string) => cluster.node(id).calls.map(({ order }) => order?.after);
+  assert.deepEqual(afters("a"), [0, 1, 2, 3, 4, 5]);
+  assert.deepEqual(afters("b"), [0, 3, 4, 5]);
 });
 
 test("more calls than a connection takes wait in order and all get their answers", async () => {

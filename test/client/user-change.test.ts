@@ -95,15 +95,14 @@ for (const direct of [true, false]) {
     await s.cluster.advance(100);
     s.goOffline();
     await s.cluster.advance(100);
-    const ordered = a.with({ ordered: true });
-    const waiting = [a.buy(), ordered.buy(), ordered.buy(), a.me()].map(outcomeOf);
+    const waiting = [a.buy(), a.buy(), a.buy(), a.me()].map(outcomeOf);
     await s.returnAs("bob");
     assert.equal(await sent, "unauthenticated?");
     assert.deepEqual(await Promise.all(waiting), Array(4).fill("unauthenticated"));
     assert.doesNotMatch(await s.buyers(), /bob/);
     assert.deepEqual(s.events.slice(-2), ["user-changed", "connected"]);
     assert.deepEqual(s.client.status(), { connected: true, principal: "bob" });
-    assert.equal(await s.run(ordered.buy()), "bob");
+    assert.equal(await s.run(a.buy()), "bob");
   });
 }
 

@@ -2,21 +2,27 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { CallEngine, type AttemptFailure, type Call } from "../../src/routing/call-engine.ts";
+import {
+  CallEngine,
+  type AttemptFailure,
+  type Call,
+  type Hold,
+} from "../../src/routing/call-engine.ts";
 import { noProgress } from "../../src/routing/retry-policy.ts";
 
 class TestCall implements Call<TestCall, string> {
   functionName = "cart";
   key = "alice";
   number = 0;
+  sequence = 0;
   isOrdered = false;
   deadlineAt = 10_000;
-  wasSent = false;
+  isSent = false;
   isOver = false;
   tried: readonly string[] = [];
   previous: TestCall | undefined = undefined;
   next: TestCall | undefined = undefined;
-  nextInOrder: TestCall | undefined = undefined;
+  hold: Hold = "none";
   older: TestCall | undefined = undefined;
   newer: TestCall | undefined = undefined;
   newest: TestCall | undefined = undefined;
@@ -37,34 +43,58 @@ function newEngine(): CallEngine<TestCall, string> {
 const step = fc.oneof(
   fc.record({ key: fc.constantFrom("a", "b"), isNumbered: fc.boolean(), isOrdered: fc.boolean() }),
   fc.record({ ends: fc.nat() }),
+  fc.record({ backsOff: fc.nat() }),
+  fc.record({ wakes: fc.nat() }),
 );
 
-test("in whatever order calls end, it knows what is over, and lets each leave once, in its turn", () => {
+test("in whatever order calls fail and end, it knows what is over, and holds only calls behind one that waits", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
       const engine = newEngine();
       const open: TestCall[] = [];
+      const sleeping = new Set<TestCall>();
       let last = 0;
-      const leave = (call: TestCall | undefined): void => {
-        if (call === undefined) return;
-        assert.ok(!call.wasSent && !call.isOver);
-        call.wasSent = true;
+      const before = (call: TestCall): TestCall | undefined =>
+        open
+          .slice(0, open.indexOf(call))
+          .findLast(({ key, isOrdered }) => call.isOrdered && isOrdered && key === call.key);
+      const send = (call: TestCall | undefined): void => {
+        for (; call !== undefined && engine.mayLeave(call); call = engine.behind(call)) {
+          assert.ok(!call.isSent && !call.isOver && before(call)?.isSent !== false);
+          call.isSent = true;
+        }
       };
       for (const taken of steps) {
+        const pick = (at: number): TestCall | undefined => open[at % open.length];
         if ("key" in taken) {
-          if (taken.isNumbered) last = engine.nextNumber();
-          const call = Object.assign(new TestCall(), taken, {
-            number: taken.isNumbered ? last : 0,
-          });
+          last = engine.nextNumber();
+          const numbers = { sequence: last, number: taken.isNumbered ? last : 0 };
+          const call = Object.assign(new TestCall(), taken, numbers);
           open.push(call);
-          if (engine.begin(call)) leave(call);
-        } else if (open.length > 0) leave(engine.end(open.splice(taken.ends % open.length, 1)[0]!));
+          engine.begin(call);
+          send(call);
+        } else if ("ends" in taken) {
+          for (const call of open.splice(taken.ends % open.length, 1)) send(engine.end(call));
+        } else if ("wakes" in taken) {
+          if (sleeping.delete(pick(taken.wakes)!)) send(pick(taken.wakes));
+        } else if (pick(taken.backsOff)?.isSent === true) {
+          const call = Object.assign(pick(taken.backsOff)!, { isSent: false });
+          engine.failed(
+            call,
+            "a",
+            { code: "unavailable", indeterminate: false, retryAfterMs: 1 },
+            0,
+          );
+          sleeping.add(call);
+        }
 
         assert.deepEqual(engine.open(), open);
-        assert.equal(engine.settled, open.find(({ number }) => number > 0)?.number ?? last + 1);
+        const oldest = open.find(({ number, isOrdered }) => number > 0 || isOrdered);
+        assert.equal(engine.settled, oldest?.sequence ?? last + 1);
         for (const call of open) {
-          const first = open.find(({ key, isOrdered }) => isOrdered && key === call.key);
-          assert.equal(call.wasSent, !call.isOrdered || call === first);
+          assert.ok(call.isSent || sleeping.has(call) || before(call)?.isSent === false);
+          const after = call.isOrdered ? (before(call)?.sequence ?? 0) : undefined;
+          assert.equal(engine.orderOf(call, "me")?.after, after);
         }
       }
     }),

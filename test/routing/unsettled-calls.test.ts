@@ -5,18 +5,18 @@ import fc from "fast-check";
 import { UnsettledCalls, type UnsettledCall } from "../../src/routing/unsettled-calls.ts";
 
 interface TestCall extends UnsettledCall<TestCall> {
-  readonly number: number;
+  readonly sequence: number;
 }
 
 /** Two keys with one hash: they share a bucket without being one entity. */
 const keys = ["Aa", "BB", "alice", "bob"];
 const functionNames = ["cart", "orders"];
 
-function callOf(functionName: string, key: string, number: number): TestCall {
+function callOf(functionName: string, key: string, sequence: number): TestCall {
   return {
     functionName,
     key,
-    number,
+    sequence,
     older: undefined,
     newer: undefined,
     newest: undefined,
@@ -29,7 +29,7 @@ function oldestNumber(calls: readonly TestCall[], call: TestCall): number {
   const ofEntity = calls.filter(
     ({ functionName, key }) => functionName === call.functionName && key === call.key,
   );
-  return Math.min(...ofEntity.map(({ number }) => number));
+  return Math.min(...ofEntity.map(({ sequence }) => sequence));
 }
 
 const step = fc.oneof(

@@ -65,7 +65,6 @@ async function play(seed: number): Promise<void> {
   const reconnects = pick(false, false, true);
   // Unless Ann is very far away, this is well below the time of a slow call or a stream.
   let showsWithinMs = 3_500 + 30 * delayMs;
-  const options = { ordered: delayMs <= 20 && pick(false, true) };
 
   const slow = new Set<string>();
   let bobCount = 0;
@@ -91,7 +90,7 @@ async function play(seed: number): Promise<void> {
     if (chance < 0.02) list.loadMore();
     if (chance < 0.05) {
       const gone = victim();
-      return call((c) => roomOf(c).with(options).remove(gone), removed(gone));
+      return call((c) => roomOf(c).remove(gone), removed(gone));
     }
     if (chance < 0.15) {
       const post: Post = {
@@ -111,10 +110,10 @@ async function play(seed: number): Promise<void> {
       );
     }
     sent.push(line);
-    if (chance < 0.25) return roomOf(ann).with(options).say([line]);
-    if (chance < 0.3) return call((c) => roomOf(c).with(options).say([line]));
+    if (chance < 0.25) return roomOf(ann).say([line]);
+    if (chance < 0.3) return call((c) => roomOf(c).say([line]));
     guessed.set(line, time.now);
-    return call((c) => roomOf(c).with(options).say([line]), added(line));
+    return call((c) => roomOf(c).say([line]), added(line));
   };
 
   const batchMax = pick(1, 5, 20);
@@ -170,13 +169,11 @@ async function play(seed: number): Promise<void> {
         `${name} ends wrong`,
       );
     }
-    // A retry may overtake, as it may without stores.
-    if (!reconnects || options.ordered)
-      assert.deepEqual(
-        truth.filter((line) => sent.includes(line)),
-        sent,
-        "a call has overtaken",
-      );
+    assert.deepEqual(
+      truth.filter((line) => sent.includes(line)),
+      sent,
+      "a call has overtaken",
+    );
     assert.deepEqual(scopeOf(client).calls.open, []);
   } finally {
     await cluster.close();

@@ -58,9 +58,9 @@ test("close() completes the calls that are held back", async (t) => {
   assert.deepEqual(await truth(), ["slow", "held", "behind"]);
 });
 
-test("a plain call does not overtake the ordered calls that a pause has queued", async (t) => {
+test("a call does not overtake those that a pause has queued", async (t) => {
   const { cluster, ann, held, truth } = await paused(t);
-  for (const line of "abcd") void roomOf(ann).with({ ordered: true }).say([line]);
+  for (const line of "abcd") void roomOf(ann).say([line]);
   void roomOf(ann).say(["during"]);
   await cluster.time.settled(held);
   void roomOf(ann).say(["after"]);

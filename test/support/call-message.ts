@@ -20,6 +20,7 @@ export function callMessage(changes: CallChanges = {}): CallMessage {
     timeoutMs: 5_000,
     received: 0,
     settled: 0,
+    order: undefined,
     retry: false,
     degradedAllowed: false,
     piped: false,

@@ -57,7 +57,6 @@ export async function options(handle: Handle<typeof account>): Promise<void> {
     readFrom,
     signal,
     idempotencyKey: "order-7",
-    ordered: true,
     reply: "value",
   } as const satisfies CallOptions;
   const left: number = await handle.with(every).pay(1);
@@ -72,8 +71,8 @@ export async function options(handle: Handle<typeof account>): Promise<void> {
   handle.with({ whenSplit: "wait" });
   // @ts-expect-error a key is text
   handle.with({ idempotencyKey: 7 });
-  // @ts-expect-error an order is kept or not
-  handle.with({ ordered: "yes" });
+  // @ts-expect-error only HTTP needs to be told
+  handle.with({ ordered: true });
   // @ts-expect-error the controller instead of its signal
   handle.with({ signal: new AbortController() });
   // @ts-expect-error a time is a number of milliseconds

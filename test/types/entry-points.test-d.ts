@@ -190,7 +190,7 @@ export async function clients(): Promise<ErrorCode | undefined> {
   const handle: Handle<typeof box> = typed.get("box", "a");
   await handle.note({ by: "1" });
   const { value, copies, degraded, hops }: Reply<number> = await handle
-    .with({ reply: "full", timeoutMs: 100, ordered: true, traceparent: "00-…" })
+    .with({ reply: "full", timeoutMs: 100, traceparent: "00-…" })
     .add(1);
   for await (const { count, notes } of handle.watch()) {
     const sum: number = count + value + copies + hops;

@@ -161,7 +161,7 @@ export async function use(): Promise<void> {
   const still: Reply<number> = await alice.with({ reply: "full" }).with({ acks: "all" }).total();
   const nothing: undefined = (await alice.with({ timeoutMs: 5, acks: 1 }).checkOut()) as undefined;
   await alice
-    .with({ whenSplit: "refuse", idempotencyKey: "order-7", ordered: true })
+    .with({ whenSplit: "refuse", idempotencyKey: "order-7" })
     .add({ sku: "tea", quantity: full.value + still.copies + bare });
   const sku: string = await all.checked({ sku: "tea", quantity: "2" });
   const flag: boolean = (await all.optional()) && (await all.optional({ verbose: true }));

@@ -305,6 +305,12 @@ const fields: Fields = {
     }),
     received: count,
     settled: count,
+    order: maybe(
+      plain({
+        after: count,
+        keyed: maybe(plain({ caller: name, number: count, received: count })),
+      }),
+    ),
     timeoutMs: count,
     retry: flag,
     degradedAllowed: flag,
@@ -324,7 +330,12 @@ const fields: Fields = {
   failure: record<Omit<MessageOf<"failure">, "type">>(
     {
       id: count,
-      code: fc.constantFrom(...errorCodes, "degraded_offered" as const, "late" as const),
+      code: fc.constantFrom(
+        ...errorCodes,
+        "degraded_offered" as const,
+        "late" as const,
+        "early" as const,
+      ),
       message: text,
       indeterminate: flag,
       retryAfterMs: count,

@@ -1,19 +1,15 @@
 /**
  * Calls whose effect shows at once. Each guess stays until the watched value includes the call, and
- * is undone if the call fails. `ordered` keeps quick changes in order when a node fails.
+ * is undone if the call fails.
  */
-import type { Client } from "latticework/client";
-import type { Functions } from "../functions.ts";
 import type { Status } from "../server/issue.ts";
 import { useCall } from "./lattice.ts";
 import type { Profile } from "./parts.tsx";
 
-const inOrder = (client: Client<Functions>, team: string) =>
-  client.get("team", team).with({ ordered: true });
 const fits = (status: Status, filter: Status | undefined) => !filter || status === filter;
 
 export function useAddIssue(team: string, author: Profile) {
-  return useCall((client, input: { title: string }) => inOrder(client, team).addIssue(input), {
+  return useCall((client, input: { title: string }) => client.get("team", team).addIssue(input), {
     optimistic(guess, { title }) {
       if (title.trim() === "") return;
       // Only the team can give the issue its number, and tell whether a search finds it.
@@ -36,7 +32,7 @@ export function useAddIssue(team: string, author: Profile) {
 
 export function useSetStatus(team: string) {
   type Input = { number: number; status: Status };
-  return useCall((client, input: Input) => inOrder(client, team).setStatus(input), {
+  return useCall((client, input: Input) => client.get("team", team).setStatus(input), {
     optimistic(guess, { number, status }) {
       guess.updateAll("team", "issues", (page, { key, input }) => {
         if (key !== team) return page;
@@ -51,14 +47,17 @@ export function useSetStatus(team: string) {
 
 export function useAddComment(team: string, number: number, author: Profile) {
   type Input = { text: string };
-  return useCall((client, { text }: Input) => inOrder(client, team).addComment({ number, text }), {
-    optimistic(guess, { text }) {
-      if (text.trim() === "") return;
-      const added = { key: crypto.randomUUID(), text, author, at: Date.now() };
-      guess.update(
-        (client) => client.get("team", team).watch("comments", { number }),
-        (page) => ({ ...page, items: [added, ...page.items] }),
-      );
+  return useCall(
+    (client, { text }: Input) => client.get("team", team).addComment({ number, text }),
+    {
+      optimistic(guess, { text }) {
+        if (text.trim() === "") return;
+        const added = { key: crypto.randomUUID(), text, author, at: Date.now() };
+        guess.update(
+          (client) => client.get("team", team).watch("comments", { number }),
+          (page) => ({ ...page, items: [added, ...page.items] }),
+        );
+      },
     },
-  });
+  );
 }

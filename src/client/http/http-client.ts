@@ -1,4 +1,5 @@
 /** The client over HTTP: the handles and searches of `connect`, with a request for each call. */
+import type { HttpCallOptions } from "../../definition/calling/call-options.ts";
 import {
   handleOf,
   type HandleCall,
@@ -140,7 +141,7 @@ function callerOf(options: HttpClientOptions) {
   return async (request: HandleCall, loop: Loop = {}): Promise<unknown> => {
     if (request.laterStages !== undefined) needsConnection("chains");
     const call = new HttpCall(knownCluster(nodes), request);
-    const isOrdered = request.options.ordered === true;
+    const isOrdered = (request.options as HttpCallOptions).ordered === true;
     const earlier = isOrdered ? queues.get(call.entityName) : undefined;
     let token: string | undefined;
     const running = call.run(async () => {

@@ -49,12 +49,6 @@ export interface CallOptions {
    */
   readonly idempotencyKey?: string | undefined;
   /**
-   * Keep calls to this key in order despite retries and failover: each is sent when the one before
-   * has settled. Costs one round trip per call.
-   * @default false
-   */
-  readonly ordered?: boolean | undefined;
-  /**
    * A call of a handler settles only once the caller's watches include its effect (see
    * `Watch.sync`). The wait never fails the call. It ends after 5 s, or with `timeoutMs` or `signal`.
    * No call waits for a watch whose own handle has `false` here.
@@ -77,6 +71,16 @@ export interface CallOptions {
    * @default no limit
    */
   readonly maxUpdatesPerSecond?: number | undefined;
+}
+
+/** The options of calls over HTTP. */
+export interface HttpCallOptions extends CallOptions {
+  /**
+   * Keeps calls to this key in order, which concurrent requests otherwise lack: each is sent when the
+   * one before has settled. Costs one round trip per call.
+   * @default false
+   */
+  readonly ordered?: boolean | undefined;
 }
 
 /** The options of calls that a handler or query makes through `ctx.get`. */

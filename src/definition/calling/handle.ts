@@ -11,7 +11,12 @@
 import { LatticeError } from "../../model/error.ts";
 import { broadcastsOperation } from "../../model/readings.ts";
 import type { Value } from "../../model/value.ts";
-import { mergeCallOptions, noCallOptions, type CallOptions } from "./call-options.ts";
+import {
+  mergeCallOptions,
+  noCallOptions,
+  type CallOptions,
+  type HttpCallOptions,
+} from "./call-options.ts";
 import type { EventOf, EventsOptions } from "../events.ts";
 import type { AnyFunction, FunctionDefinition, IsStateless } from "../function-definition.ts";
 import type { InternalMark } from "../internal.ts";
@@ -171,10 +176,10 @@ export interface HttpHandleMembers<F, D> {
    * Returns a handle for the same function and key that adds these options to its calls.
    * @throws LatticeError `invalid_argument` for an unknown option or an invalid value
    */
-  with(options: CallOptions & { readonly reply: "full" }): HttpHandle<F, true>;
-  with(options: CallOptions & { readonly reply: "value" }): HttpHandle<F>;
-  with(options: CallOptions & { readonly reply?: undefined }): HttpHandle<F, D>;
-  with(options: CallOptions): HttpHandle<F, boolean>;
+  with(options: HttpCallOptions & { readonly reply: "full" }): HttpHandle<F, true>;
+  with(options: HttpCallOptions & { readonly reply: "value" }): HttpHandle<F>;
+  with(options: HttpCallOptions & { readonly reply?: undefined }): HttpHandle<F, D>;
+  with(options: HttpCallOptions): HttpHandle<F, boolean>;
 }
 
 /** The client or node that performs the calls and watches of handles. */

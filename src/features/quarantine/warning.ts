@@ -89,6 +89,7 @@ function requestOf(news: string): CallMessage {
     received: 0,
     settled: 0,
     seen: undefined,
+    order: undefined,
     retry: false,
     degradedAllowed: false,
     piped: false,

@@ -18,6 +18,7 @@ export function copyCall(call: CallMessage, id: number, timeoutMs: number): Call
     timeoutMs,
     received: call.received,
     settled: call.settled,
+    order: call.order,
     retry: call.retry,
     degradedAllowed: call.degradedAllowed,
     piped: call.piped,

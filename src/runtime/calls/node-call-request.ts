@@ -29,7 +29,8 @@ export interface NodeCallRequest {
    * remaining calls.
    */
   readonly isPiped?: boolean | undefined;
-  readonly isOrdered?: boolean | undefined;
+  /** The caller id and sequence number of a call that must take effect in order. */
+  readonly ordered?: { readonly caller: string; readonly sequence: number } | undefined;
   /** The call's encoded input. */
   readonly input: Uint8Array;
   readonly metadata: CallMetadata;

@@ -21,7 +21,7 @@ import type { Links } from "../links/links.ts";
 import type { Registry } from "../registry/registry.ts";
 import { notInWheel, type DeadlineWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
-import type { AttemptFailure, Call, CallEngine } from "../../routing/call-engine.ts";
+import type { AttemptFailure, Call, CallEngine, Hold } from "../../routing/call-engine.ts";
 import {
   errorCodeOf,
   isIndeterminate,
@@ -32,13 +32,14 @@ import { noneTried } from "../../routing/target.ts";
 import {
   replyFlags,
   type CallMessage,
+  type CallOrder,
   type FailureMessage,
   type ReplyMessage,
 } from "../../wire/messages.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
 import type { CallServer, Serving } from "./call-server.ts";
 import type { NodeCallEnd, NodeCallRequest } from "./node-call-request.ts";
-import { errorOf, timeToldBy, type CallUnderWay } from "./served-call.ts";
+import { earlyReason, errorOf, timeToldBy, type CallUnderWay } from "./served-call.ts";
 
 /** The parts of a node that its calls use. */
 export interface NodeCallServices {
@@ -65,11 +66,12 @@ export class NodeCall
   attempts: CallProgress | undefined = undefined;
   // The fields of `Call`.
   readonly number: number;
+  readonly sequence: number;
   isOver = false;
   tried: readonly NodeId[] = noneTried;
   previous: NodeCall | undefined = undefined;
   next: NodeCall | undefined = undefined;
-  nextInOrder: NodeCall | undefined = undefined;
+  hold: Hold = "none";
   older: NodeCall | undefined = undefined;
   newer: NodeCall | undefined = undefined;
   newest: NodeCall | undefined = undefined;
@@ -87,13 +89,14 @@ export class NodeCall
   metadata: CallMetadata;
   received = 0;
   settled = 0;
+  order: CallOrder | undefined = undefined;
   retry: boolean;
   readonly trigger = undefined;
   arrivedAt = -Infinity;
   seen: LogPosition | undefined = undefined;
   readonly plain: PlainValues | undefined;
   resultBytes = 0;
-  startedAt: number;
+  readonly startedAt: number;
 
   readonly #request: NodeCallRequest;
   readonly #services: NodeCallServices;
@@ -122,6 +125,7 @@ export class NodeCall
     this.#done = done;
     this.metadata = request.metadata;
     this.number = request.numbers === services.engine ? request.metadata.number : 0;
+    this.sequence = request.ordered?.sequence ?? this.number;
     this.address = address;
     this.operation = request.operation;
     this.input = request.input;
@@ -152,7 +156,7 @@ export class NodeCall
   }
 
   get isOrdered(): boolean {
-    return this.#request.isOrdered === true;
+    return this.#request.ordered !== undefined;
   }
 
   get deadlineAt(): number {
@@ -175,20 +179,11 @@ export class NodeCall
     return this.address.partition;
   }
 
-  /** Starts the call's deadline and its first attempt, once no ordered call is ahead of it. */
+  /** Starts the call's deadline and its first attempt. */
   start(): void {
     if (this.isOver) return;
     this.#services.wheel.add(this, this.deadlineAt - this.startedAt, this.startedAt);
     this.attempt();
-  }
-
-  /**
-   * Restarts the call's timeout, because waiting behind earlier ordered calls does not count
-   * against it.
-   */
-  #restart(): void {
-    this.startedAt = this.#services.platform.clock.now();
-    if (this.isProtected) this.#renewEnd();
   }
 
   #renewEnd(): void {
@@ -246,9 +241,18 @@ export class NodeCall
     return withDetails(error, { function: this.functionName, key: this.key });
   }
 
-  /** Sends the call to the best node that it has not tried yet. */
+  /** Sends the call unless an earlier one holds it back, and then the calls that have waited behind it. */
   attempt(): void {
-    if (this.isOver) return;
+    const { engine } = this.#services;
+    if (this.isOver || !engine.mayLeave(this)) return;
+    const behind = engine.behind(this);
+    this.#send();
+    if (behind !== undefined) behind.#followSoon();
+  }
+
+  /** Sends the call to the best node that it has not tried yet. */
+  #send(): void {
+    this.#wait?.cancel();
     const target = this.chooseTarget();
     this.#target = target;
     if (target === undefined) {
@@ -261,6 +265,8 @@ export class NodeCall
     this.wasSent = true;
     this.settled = this.#request.numbers.settled;
     this.received = this.#received();
+    const { ordered } = this.#request;
+    if (ordered !== undefined) this.order = this.#services.engine.orderOf(this, ordered.caller);
     this.seen = this.#request.session?.seenOf(this.partition);
     if (target === this.#services.self) {
       this.#submit();
@@ -401,6 +407,10 @@ export class NodeCall
       case "degraded_offered":
         this.#ended({ code: "degraded_offered", indeterminate: false, retryAfterMs: 0 });
         return;
+      case "early":
+        this.#lastFailure = earlyReason;
+        this.#ended({ code: "early", indeterminate: false, retryAfterMs: 0 });
+        return;
       case "late":
         this.#late(outcome.time);
     }
@@ -417,7 +427,7 @@ export class NodeCall
   }
 
   #failed(failure: FailureMessage): void {
-    if (failure.code === "degraded_offered") {
+    if (failure.code === "degraded_offered" || failure.code === "early") {
       this.#lastFailure = failure.message;
       this.#ended(failure);
       return;
@@ -502,6 +512,7 @@ export class NodeCall
       timeoutMs: Math.max(1, Math.ceil(this.deadlineAt - this.#services.platform.clock.now())),
       received: this.received,
       settled: this.settled,
+      order: this.order,
       retry: this.retry,
       degradedAllowed: this.degradedAllowed,
       piped: this.#request.isPiped === true,
@@ -520,19 +531,26 @@ export class NodeCall
     if (this.isOver) return;
     this.#services.wheel.cancel(this);
     const next = this.#services.engine.end(this);
-    if (next !== undefined) next.#startSoon();
+    if (next !== undefined) next.#followSoon();
     this.#done(end.type === "failed" && this.isProtected ? this.#named(end) : end);
   }
 
   /**
-   * Starts an ordered call whose predecessor has ended. Deferring keeps it out of the ending turn,
-   * and the stack from growing with the queue.
+   * Sends a call whose predecessor has left or ended, with those behind it. Deferring keeps them out
+   * of the ending turn, and the stack from growing with their number.
    */
-  #startSoon(): void {
-    this.#services.platform.timers.defer(() => {
-      this.#restart();
-      this.start();
-    });
+  #followSoon(): void {
+    this.#services.platform.timers.defer(() => NodeCall.#follow(this));
+  }
+
+  static #follow(first: NodeCall): void {
+    const { engine } = first.#services;
+    for (let call: NodeCall | undefined = first; call?.hold === "behind";) {
+      if (call.isOver || !engine.mayLeave(call)) return;
+      const leaving: NodeCall = call;
+      call = engine.behind(leaving);
+      leaving.#send();
+    }
   }
 
   /**

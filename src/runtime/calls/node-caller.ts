@@ -52,6 +52,7 @@ import type {
 /** The default timeout of internal operations, which have no function to take a deadline from. */
 const changeTimeoutMs = 10_000;
 const noBehalf: Behalf = {};
+const unconnected: Behalf = { isUnconnected: true };
 const noNumbers: Numbers = { settled: 0 };
 
 export interface NodeCallerOptions extends Omit<NodeCallServices, "engine" | "wheel"> {
@@ -116,7 +117,8 @@ export class NodeCaller implements Calls {
   /** Makes a call; `done` is called once. */
   call(request: NodeCallRequest, done: (end: NodeCallEnd) => void): NodeCall {
     const call = this.#prepare(request, done);
-    if (this.#begin(call)) call.start();
+    this.#begin(call);
+    call.start();
     return call;
   }
 
@@ -125,14 +127,10 @@ export class NodeCaller implements Calls {
     return new NodeCall(this.#services, request, address, done);
   }
 
-  /**
-   * Registers the call with the engine. Returns false if it must wait for earlier ordered calls.
-   */
-  #begin(call: NodeCall): boolean {
-    const mayLeave = this.#engine.begin(call);
+  #begin(call: NodeCall): void {
+    this.#engine.begin(call);
     if (this.#closed)
       call.cancel(new LatticeError("unavailable", `${this.#options.self} is leaving`));
-    return mayLeave;
   }
 
   /** Makes a call on behalf of a running handler; `done` is called once. */
@@ -178,7 +176,7 @@ export class NodeCaller implements Calls {
       const { registry } = this.#options;
       const call = { functionName, key, operation, input, options: { timeoutMs } };
       const internal = internalOperation(registry, functionName, noop, operation);
-      this.#make(call, internal, { input, isProtected, behalf: noBehalf }, (end) => {
+      this.#make(call, internal, { input, isProtected, behalf: unconnected }, (end) => {
         if (end.type === "failed") reject(end.error);
         else resolve(resultOf(end));
       });
@@ -233,7 +231,7 @@ export class NodeCaller implements Calls {
 
   #make(
     call: HandleCall,
-    { name: operation, isQuery, function: { settings } }: RegisteredOperation,
+    { name: operation, isQuery, function: { settings, isStateless } }: RegisteredOperation,
     { input, isProtected, behalf }: CallParts,
     done: (end: NodeCallEnd) => void,
   ): void {
@@ -247,6 +245,10 @@ export class NodeCaller implements Calls {
     const name = isNumbered
       ? this.#nextName(timeoutMs, isUnconnected)
       : this.#keyed(idempotencyKey, timeoutMs + repeatsForMs);
+    const isOrdered = isProtected && !isStateless && isUnconnected !== true;
+    const ordered = isOrdered
+      ? { caller: this.id, sequence: isNumbered ? name.number : this.#engine.nextNumber() }
+      : undefined;
     const { addresses } = this.#options;
     const mustConfirm = session?.hasForgotten(addresses.of(functionName, key).partition);
     this.callUntil(options.signal, done, {
@@ -264,7 +266,7 @@ export class NodeCaller implements Calls {
       timeoutMs,
       numbers: isNumbered ? this.#engine : noNumbers,
       isPiped: call.laterStages !== undefined,
-      isOrdered: options.ordered,
+      ordered,
       isRetry: false,
       session,
       take: behalf.wantsJson === true ? JSON.stringify : plainCopy,
@@ -289,7 +291,8 @@ export class NodeCaller implements Calls {
     const stop = (): void => {
       call.cancel(aborted(request, signal, call.wasSent && !call.isQuery));
     };
-    if (this.#begin(call) && !signal.aborted) call.start();
+    this.#begin(call);
+    if (!signal.aborted) call.start();
     // Starting the call may have aborted the signal.
     if (signal.aborted) stop();
     else if (!call.isOver) stopListening = this.#aborts.add(signal, stop);
@@ -322,8 +325,8 @@ export interface Behalf {
   /** The id of the calling principal. @default none */
   readonly principal?: string | undefined;
   /**
-   * Whether the calls came by HTTP. Their caller then has no lasting connection whose closing would
-   * show that it has gone.
+   * Whether the calls have no one caller, like those that came by HTTP. They then have no order, and
+   * no lasting connection whose closing would show that their caller has gone.
    */
   readonly isUnconnected?: boolean | undefined;
   /** The extra time for which calls with an idempotency key are remembered. @default 0 */

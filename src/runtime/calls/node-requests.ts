@@ -231,6 +231,7 @@ function callOf({ operation, functionName, input, timeoutMs }: NodeRequest): Cal
     timeoutMs: Math.max(1, Math.ceil(timeoutMs)),
     received: 0,
     settled: 0,
+    order: undefined,
     retry: false,
     degradedAllowed: false,
     piped: false,

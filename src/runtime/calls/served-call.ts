@@ -16,6 +16,7 @@ import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import {
   replyFlags,
   type CallMessage,
+  type CallOrder,
   type FailureMessage,
   type ReplyMessage,
 } from "../../wire/messages.ts";
@@ -39,6 +40,8 @@ export interface CallUnderWay {
   /** Whether the call is certain to have changed nothing so far. Absent if it cannot tell. */
   hasNoEffect?(): boolean | Promise<boolean>;
 }
+
+export const earlyReason = "an earlier call of this client to the key has not run yet";
 
 /** Where and when a call is served. */
 export interface ServedAt {
@@ -79,6 +82,9 @@ export class ServedCall implements TurnRequest {
   }
   get settled(): number {
     return this.#call.settled;
+  }
+  get order(): CallOrder | undefined {
+    return this.#call.order;
   }
   get retry(): boolean {
     return this.#call.retry;
@@ -146,6 +152,11 @@ export class ServedCall implements TurnRequest {
             node: this.#self,
             message: "no majority of the owners is reachable",
           }),
+        );
+        return;
+      case "early":
+        this.#origin.answer(
+          notRun({ id: this.#call.id, code: outcome.type, node: this.#self, message: earlyReason }),
         );
         return;
       case "late":

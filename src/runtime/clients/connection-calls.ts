@@ -290,15 +290,19 @@ const nodeMadeInside = /[\t\n]/;
 function checkClientCall(call: CallMessage, trusted: string): void {
   const oversized = oversizedInput(call);
   if (oversized !== undefined) throw oversized;
-  const { caller, number, outbox, chain, readTag } = call.metadata;
+  const { outbox, chain, readTag } = call.metadata;
   if (outbox) throw reserved("the flag `outbox`");
   if (chain.length > 0 || readTag !== "") throw reserved("a chain of calls");
   if (call.piped && isInternalName(call.operation))
     throw reserved(`the operation ${call.operation.slice(0, 64)}`);
   // With the number 0, the caller is an idempotency key, which may be any string.
-  if (number > 0 && caller !== trusted && isNodeMade(caller)) {
+  if (call.metadata.number > 0) checkCaller(call.metadata.caller, trusted);
+  if (call.order?.keyed !== undefined) checkCaller(call.order.keyed.caller, trusted);
+}
+
+function checkCaller(caller: string, trusted: string): void {
+  if (caller !== trusted && isNodeMade(caller))
     throw reserved(`the caller ${JSON.stringify(caller.slice(0, 64))}`);
-  }
 }
 
 function isNodeMade(caller: string): boolean {

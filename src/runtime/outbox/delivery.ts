@@ -106,6 +106,7 @@ export class Delivery implements Batch, TurnRequest, Attempt, WheelEntry {
       timeoutMs: Math.ceil(this.timeoutMs),
       received: this.received,
       settled: this.settled,
+      order: undefined,
       retry: this.retry,
       degradedAllowed: false,
       piped: false,
@@ -128,7 +129,7 @@ export class Delivery implements Batch, TurnRequest, Attempt, WheelEntry {
     const { length } = this.calls;
     if (message.type === "reply") return length > 1 ? decodeAnswer(message.value) : tookEffect;
     const { code, indeterminate } = message;
-    if (length > 1 || code === "late" || code === "degraded_offered")
+    if (length > 1 || code === "late" || code === "early" || code === "degraded_offered")
       return unanswered(indeterminate ? length : 0);
     return endOfFirst(errorOf(message, code, this.address));
   }

@@ -204,6 +204,8 @@ export type TurnOutcome =
    * with permission to run without one (degraded service).
    */
   | { readonly type: "degraded_offered" }
+  /** The call did not run, because its caller's previous call to the key has not (`call-order.ts`). */
+  | { readonly type: "early" }
   /**
    * The call did not run, because its deadline is long past by this node's clock. `time` is that
    * clock's reading, in milliseconds.

@@ -137,6 +137,14 @@ export function answeredLongAgo(turn: Turn): LatticeError {
   return turnError(turn, "failed_precondition", `${why}; it was not run again`);
 }
 
+/** The wait that this error asks for outlasts the call, so the caller does not retry it. */
+export function overtaken(turn: Turn): LatticeError {
+  const why = "it was refused at first, and a later call of this client has run since";
+  const { arrivedAt, deadlineAt } = turn.request;
+  const retryAfterMs = Math.ceil(deadlineAt - arrivedAt) + overloadRetryMs;
+  return turnError(turn, "overloaded", `${why}; ${nothing}`, { retryAfterMs });
+}
+
 export function cannotRemember(turn: Turn): LatticeError {
   const why = "this node has no memory left to remember results for retries";
   return turnError(turn, "overloaded", `${why}; ${nothing}, try again later`, {

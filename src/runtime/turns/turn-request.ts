@@ -4,6 +4,7 @@ import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
+import type { CallOrder } from "../../wire/messages.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { TurnOutcome } from "./ports.ts";
 import { isBackgroundAsk } from "./retention.ts";
@@ -52,6 +53,8 @@ export interface TurnRequest {
    * must be recorded like that of a retry, because the call has copies.
    */
   noteFailure?(): boolean;
+  /** The call's place among its caller's calls to this key, if they must take effect in order. */
+  readonly order?: CallOrder | undefined;
   /** The batch of sends that the call belongs to, if any. */
   readonly batch?: TurnBatch;
   /** Whether the call came from a client or another node. */

@@ -29,6 +29,7 @@ import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
 import { reentry, tooDeep } from "./call-chain.ts";
+import { OrderKeeper } from "./call-order.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import { FetchWaits } from "./fetch-waits.ts";
@@ -89,6 +90,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #backlog = new Backlog();
   readonly #fetchWaits: FetchWaits;
   readonly #shedder = new LoadShedder();
+  readonly #order = new OrderKeeper();
   readonly #asyncCosts = new WeakMap<RegisteredOperation, AsyncCost>();
 
   constructor(services: TurnServices, hooks: HookLists) {
@@ -119,7 +121,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #runnerOn(store: Store): TurnRunner {
     const services = store === this.#services.store ? this.#services : { ...this.#services, store };
-    return new TurnRunner(services, this.#hooks, this);
+    return new TurnRunner(services, this.#hooks, this, this.#order);
   }
 
   #runnerOf(turn: Turn): TurnRunner {
@@ -193,6 +195,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const refusal = this.#admission(turn);
     if (refusal !== undefined) {
       turn.enter("settled");
+      this.#order.failed(turn, refusal);
       request.settle(named(turn, failed(refusal)));
       return turn;
     }
@@ -795,6 +798,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     turn.span?.end(outcome);
     if (turn.part?.isRoot === true) turn.part.ended();
     if (turn.successor !== undefined) return;
+    if (outcome.type === "failed") this.#order.failed(turn, outcome.error);
     this.#hooks.onSettled.run(turn, outcome);
     if (this.holdsAnswer?.(turn, outcome) !== true) turn.request.settle(named(turn, outcome));
   }

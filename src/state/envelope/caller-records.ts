@@ -99,6 +99,14 @@ export class CallerRecords implements Settled {
     return this.#records[this.#placeOf({ number: limit, path: "" }) - 1]?.number;
   }
 
+  /** Whether a direct call with a number above `number` has a record. */
+  hasAbove(number: number): boolean {
+    const records = this.#records;
+    for (let at = records.length - 1; at >= 0 && records[at]!.number > number; at--)
+      if (records[at]!.path === "") return true;
+    return false;
+  }
+
   /** Records a call if it only moves the caller's mark forward, and returns whether it did. */
   moveMark(call: EndedCall, hybridTime: HybridTime): boolean {
     if (!isMark(call) || isSettled(call, this) || isSettled(call, call)) return false;

@@ -137,6 +137,12 @@ export class DedupeTable {
     return caller === this.#caller && this.#number < limit ? this.#number : undefined;
   }
 
+  /** Whether a direct call of the caller with a number above `number` has a record. */
+  hasAbove(caller: string, number: number): boolean {
+    if (this.#callers !== undefined) return this.#callers.get(caller)?.hasAbove(number) === true;
+    return this.#number > number && this.#path === "" && caller === this.#caller;
+  }
+
   /** Whether the table has any record of a caller. */
   knows(caller: string): boolean {
     return this.#caller === caller || this.#callers?.get(caller) !== undefined;

@@ -31,6 +31,7 @@ import { acksByte, acksOf, callFlags, flagsOf, readFromOf, whenSplitOf } from ".
 import {
   replyFlags,
   type CallMessage,
+  type CallOrder,
   type FailureCode,
   type FailureMessage,
   type ReplyMessage,
@@ -119,6 +120,7 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
     bytes.varint(metadata.endsAt);
     path.write(to, metadata.path);
   }
+  if (call.order !== undefined) writeOrder(to, call.order);
   if (acks !== 0) bytes.u8(acks);
   if ((present & parts.age) !== 0) {
     bytes.varint(metadata.ageTime);
@@ -160,6 +162,7 @@ export function readCall(from: Incoming): CallMessage {
   const operation = names.read(bytes);
   const timeoutMs = bytes.varint();
   const protection = readProtection(from, (present & parts.protection) !== 0);
+  const order = (flags & callFlags.order) === 0 ? undefined : readOrder(from);
   const acks = (present & parts.acks) === 0 ? undefined : acksOf(bytes.u8());
   const hasAge = (present & parts.age) !== 0;
   const ageTime = hasAge ? bytes.varint() : 0;
@@ -194,6 +197,7 @@ export function readCall(from: Incoming): CallMessage {
     timeoutMs,
     received: protection.received,
     settled: protection.settled,
+    order,
     retry: (flags & callFlags.retry) !== 0,
     degradedAllowed: (flags & callFlags.degradedAllowed) !== 0,
     piped: (flags & callFlags.piped) !== 0,
@@ -217,6 +221,24 @@ function readProtection({ bytes, names }: Incoming, isProtected: boolean): Prote
     endsAt: isProtected ? bytes.varint() : 0,
     path: isProtected ? bytes.string(pathBytesMax) : "",
   };
+}
+
+function writeOrder({ bytes, names }: Outgoing, { after, keyed }: CallOrder): void {
+  bytes.varint(after);
+  bytes.u8(keyed === undefined ? 0 : 1);
+  if (keyed === undefined) return;
+  names.write(bytes, keyed.caller);
+  bytes.varint(keyed.number);
+  bytes.varint(keyed.received);
+}
+
+function readOrder({ bytes, names }: Incoming): CallOrder {
+  const after = bytes.varint();
+  const keyed =
+    bytes.u8() === 0
+      ? undefined
+      : { caller: names.read(bytes), number: bytes.varint(), received: bytes.varint() };
+  return { after, keyed };
 }
 
 type Rare = Pick<CallMetadata, "chain" | "readTag" | "trace" | "principal"> &
@@ -303,6 +325,7 @@ const failureCode: Field<FailureCode> = oneOf<FailureCode>([
   ...errorCodes,
   "degraded_offered",
   "late",
+  "early",
 ]);
 
 const failureReason = optional(prose);

@@ -101,30 +101,6 @@ void test("the time that a call waited is taken off its deadline", async () => {
   assert.equal(waiting?.remaining(time.clock.now()).timeoutMs, 300);
 });
 
-void test("ordered calls of a node each get their whole time, and can be cancelled while they wait", async () => {
-  const cluster = new VirtualCluster(2);
-  await cluster.form(["a"]);
-  type Ledger = {
-    with(options: object): Ledger;
-    slowly(ms: number): Promise<void>;
-    add(amount: number): Promise<number>;
-  };
-  const ledger = cluster.node("a").get("ledger", "k") as unknown as Ledger;
-  const ordered = ledger.with({ ordered: true, timeoutMs: 1_000 });
-  const slow = Array.from({ length: 60 }, () => ordered.slowly(900));
-  const controller = new AbortController();
-  const cancelled = ordered.with({ signal: controller.signal }).add(1_000_000);
-  // More than a stack has room for.
-  const sums = Array.from({ length: 20_000 }, () => ordered.add(1));
-  controller.abort();
-  await assert.rejects(cancelled, { code: "cancelled", indeterminate: false });
-  await cluster.settled(Promise.all(slow));
-  const seen = await cluster.settled(Promise.all(sums));
-  assert.ok(seen[0]! < 1_000_000);
-  assert.ok(seen.every((sum, index) => sum === seen[0]! + index));
-  await cluster.end();
-});
-
 void test("a call that arrives while its primary is dead waits for the next one", async () => {
   const cluster = new VirtualCluster(3);
   await cluster.form(["a", "b", "c"]);

@@ -194,7 +194,7 @@ test("what only state makes possible is refused", async () => {
       assert.equal(code, "invalid_argument");
       assert.match(message, /desk has no state and remembers no calls: call it without/);
     }
-    await handle.with({ ordered: true, timeoutMs: 1_000 }).note("ordered");
+    await handle.with({ timeoutMs: 1_000 }).note("timed");
   }
   const watched = handles[0] as unknown as { watch: (of?: HandleWatch) => AsyncIterable<unknown> };
   const { code, message } = await failureOf(watched.watch()[Symbol.asyncIterator]().next());

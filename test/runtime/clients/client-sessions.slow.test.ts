@@ -272,17 +272,6 @@ void test("an idempotency key makes two calls one, also over a crash and from an
   await cluster.end();
 });
 
-void test("ordered calls of a node's own handle run one after the other", async () => {
-  const cluster = new VirtualCluster(12);
-  await cluster.form(["a", "b", "c"]);
-  const key = cluster.keyLedBy("b");
-  const own = cluster.node("a").get<typeof ledger>("ledger", key);
-  const ordered = own.with({ ordered: true });
-  const values = await cluster.settled(Promise.all([1, 1, 1, 1].map((n) => ordered.add(n))));
-  assert.deepEqual(values, [1, 2, 3, 4]);
-  await cluster.end();
-});
-
 void test("the value of a reply crosses two nodes unchanged", async () => {
   const cluster = new VirtualCluster(13);
   await cluster.form(["a", "b", "c"]);

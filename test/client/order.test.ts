@@ -1,0 +1,113 @@
+/** One client's calls to a key take effect in order, and stay pipelined. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction, pipe, type LatticeError } from "../../src/entry/main.ts";
+import { createTestCluster, type TestCluster } from "../../src/entry/testing.ts";
+import { caseCount } from "../support/is-thorough.ts";
+
+let runCount = 0;
+const list = defineFunction({
+  state: { items: crdt.register<readonly number[]>([]) },
+  handlers: {
+    add(ctx, item: number) {
+      runCount += 1;
+      if (item < 0) ctx.fail("failed_precondition", "no negative items");
+      ctx.state.items.set([...ctx.state.items.value, item]);
+      return item;
+    },
+    /** Refuses the first item, so a retry behind another call would succeed. */
+    append(ctx, item: number) {
+      if (ctx.state.items.value.length === 0) ctx.fail("failed_precondition", "it is empty");
+      ctx.state.items.set([...ctx.state.items.value, item]);
+    },
+  },
+  queries: { items: (ctx) => ctx.state.items.value },
+});
+const waiter = defineFunction({
+  autonomous: true,
+  deadlineMs: 30_000,
+  state: { count: crdt.counter() },
+  handlers: {
+    async untilTwoHaveRun(ctx, _item: number) {
+      while (runCount < 2) await ctx.sleep(10);
+    },
+  },
+});
+const functions = { list, waiter };
+type Cluster = TestCluster<typeof functions>;
+
+const start = (seed = 1): Promise<Cluster> => createTestCluster({ functions, partitions: 4, seed });
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
+const codeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => "ok",
+    (error: LatticeError) => error.code,
+  );
+
+for (const fault of ["pause", "crash", "leave"] as const) {
+  for (const caller of ["client", "node"] as const) {
+    test(`the calls of a ${caller} keep their order through a ${fault} of the primary`, async () => {
+      for (const seed of upTo(caseCount(8))) {
+        await using cluster = await start(seed);
+        const primary = cluster.primaryOf("list", "a");
+        const other = cluster.nodes.find(({ id }) => id !== primary)!;
+        const handle = (caller === "client" ? cluster.client : other).get("list", "a");
+        const calls: Promise<unknown>[] = [];
+        for (const item of upTo(150)) {
+          const idempotencyKey = item % 3 === 0 ? `item ${item}` : undefined;
+          calls.push(handle.with({ idempotencyKey }).add(item));
+          if (item === 10) calls.push(Promise.resolve(cluster[fault](primary)));
+          if (item % 2 === 0) await cluster.advance(item < 30 ? 1 : 100);
+        }
+        await Promise.all(calls);
+        assert.deepEqual(await handle.items(), upTo(150), `seed ${seed}`);
+      }
+    });
+  }
+}
+
+test("calls are sent once and in one round trip, also behind refusals and with idempotency keys", async () => {
+  await using cluster = await start();
+  const handle = cluster.client.get("list", "a");
+  const primary = cluster.node(cluster.primaryOf("list", "a"));
+  await handle.add(0);
+  const before = primary.status().calls.served;
+  const items = upTo(60).map((item) => (item % 4 === 1 ? -item : item));
+  const codes = await Promise.all(
+    items.map((item) =>
+      codeOf(handle.with({ idempotencyKey: item % 3 === 0 ? `k${item}` : undefined }).add(item)),
+    ),
+  );
+  assert.deepEqual(
+    codes,
+    items.map((item) => (item < 0 ? "failed_precondition" : "ok")),
+  );
+  assert.equal(primary.status().calls.served - before, items.length);
+});
+
+for (const idempotencyKey of [undefined, "later"]) {
+  test(`a call whose refusal was lost does not run behind a later one (idempotency key: ${idempotencyKey})`, async () => {
+    await using cluster = await start();
+    const handle = cluster.client.get("list", "a");
+    await handle.items();
+    const primary = cluster.primaryOf("list", "a");
+    cluster.network.cutOneWay(primary, "client-1");
+    const calls = [handle.append(1), handle.with({ idempotencyKey }).add(2)].map(codeOf);
+    await cluster.advance(100);
+    cluster.crash(primary);
+    assert.deepEqual(await Promise.all(calls), ["overloaded", "ok"]);
+    assert.deepEqual(await handle.items(), [2]);
+  });
+}
+
+test("a chain that waits for a later call to its first key lets that call pass, also after a failover", async () => {
+  await using cluster = await start();
+  const handle = cluster.client.get("list", "a");
+  await handle.items();
+  cluster.pause(cluster.primaryOf("list", "a"));
+  runCount = 0;
+  const chain = pipe(handle.add, cluster.client.get("waiter", "w").untilTwoHaveRun)(1);
+  const codes = [chain, handle.add(2)].map(codeOf);
+  assert.deepEqual(await Promise.all(codes), ["ok", "ok"]);
+  assert.deepEqual(await handle.items(), [1, 2]);
+});
