@@ -743,7 +743,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Export all keys to a file as JSON lines",
     details:
-      "The cluster keeps serving calls. Each key is captured at some point during the export, with its timers and expiry but without sends and events; state backup saves one consistent state. Without FILE, the export goes to standard output.",
+      "The cluster keeps serving calls. The export shows all keys at one instant, with their timers and expiry, but without the sends, events and tasks that state backup saves. If no instant can be had, it writes what it can and exits with 1. Without FILE, the export goes to standard output.",
     options: [
       anyNode,
       {
@@ -751,7 +751,7 @@ export const verbs: readonly Verb[] = [
         says: "export only these functions; repeatable",
         isList: true,
       },
-      { flags: "--resume", says: "resume an interrupted export" },
+      { flags: "--resume", says: "finish an interrupted export, which then shows no one instant" },
     ],
     examples: [
       ["state export all.ndjson", "everything"],

@@ -102,6 +102,7 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    * Closes all open documents and completes the calls that a store or the offline queue has held
    * back, which may take 5 s. Then it closes the client: pending calls reject with `cancelled`, watches end.
    * Resolves when the connections are closed, after one second at most.
+   * @throws LatticeError `unavailable`, after all that, if a document has lost edits
    */
   close(): Promise<void>;
 }
@@ -512,8 +513,9 @@ export class Connection implements NodeLinksEvents {
   close(): Promise<void> {
     if (this.#closing !== undefined) return this.#closing;
     const waits = [this.gate, ...this.dependants].flatMap((one) => one?.close() ?? []);
-    return (this.#closing =
-      waits.length === 0 ? this.#end() : Promise.allSettled(waits).then(() => this.#end()));
+    if (waits.length === 0) return (this.#closing = this.#end());
+    this.#closing = Promise.allSettled(waits).then(() => this.#end());
+    return this.#closing.then(async () => void (await Promise.all(waits)));
   }
 
   #end(): Promise<void> {

@@ -32,6 +32,8 @@ export type FindingType =
   | "lowered"
   /** The keys already have the version of a changed `migrate`. */
   | "skipped"
+  /** The keys have no expiry, and the new code adds a `ttlMs`, which is the detail. */
+  | "expiring"
   | "migrated"
   /** A second run of `migrate` would change a field again. */
   | "repeated"

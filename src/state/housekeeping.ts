@@ -12,6 +12,7 @@ import {
   versionField,
 } from "./crdt/field-tag.ts";
 import { writesState } from "./envelope/code-version.ts";
+import { isProvisional } from "./envelope/expiry.ts";
 import { headTable } from "./envelope/feed.ts";
 import type { Operation } from "./operation.ts";
 
@@ -30,11 +31,12 @@ export function isHousekeeping(operation: Operation): boolean {
     case "write": {
       const [field, table] = operation.path;
       if (field === feedField) return table === headTable;
+      if (field === expiryField) return isProvisional(operation.value);
       return field === versionField || field === claimsField || field === ledgerField;
     }
     case "remove": {
       const [field] = operation.path;
-      return !writesState(operation) && field !== timersField && field !== expiryField;
+      return !writesState(operation) && field !== timersField;
     }
     case "send":
       return operation.operation === freedOperation;

@@ -108,7 +108,7 @@ export class ClientKeeper<F> {
     const { principal } = client.status();
     const isSame = isSameUser(principal, this.#seen ?? null);
     if (!isSame && typeof user === "string") return client;
-    void client.close();
+    client.close().catch(reportLoss);
     if (isSame) return undefined;
     // Another user counts when seen twice, as some sites make up a guest's id for each connection.
     const second = await connect();
@@ -122,7 +122,7 @@ export class ClientKeeper<F> {
     const isWrong =
       user === null ? isSameUser(principal, lastUser ?? null) : !isSameUser(principal, user);
     if (principal !== undefined && isWrong) {
-      void client.close();
+      client.close().catch(reportLoss);
       const message = `the page is for ${user ?? "a guest"}, but the nodes admit it as ${principal}`;
       this.#lose(new LatticeError("unauthenticated", message));
     } else {
@@ -178,8 +178,13 @@ export class ClientKeeper<F> {
 
   #keep(kept: Kept<F>): void {
     this.#stopFollowing?.();
-    void this.#client?.close();
+    this.#client?.close().catch(reportLoss);
     this.#client = kept.client;
     this.#options.onChange(kept);
   }
+}
+
+/** Nobody awaits the closing of a kept client, so edits that it loses are logged. */
+function reportLoss(error: unknown): void {
+  report("closing the client", error);
 }

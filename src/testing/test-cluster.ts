@@ -531,7 +531,8 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    await Promise.all([this.client, ...this.#otherClients].map((client) => client.close()));
+    // The edits of open documents end with the cluster, whether they are saved or not.
+    await Promise.allSettled([this.client, ...this.#otherClients].map((client) => client.close()));
     // Simulated nodes exist only in virtual time, so stopping that is enough.
     for (const id of this.#cluster.lives.keys()) this.#cluster.crash(id);
   }

@@ -48,8 +48,8 @@ export interface Overview extends Percentiles {
    */
   readonly failingKeys?: readonly Remark[];
   /**
-   * Missing nodes, expiring certificates and repeating timers that keep failing; absent if there are
-   * none. They do not affect `healthy`.
+   * Missing nodes, expiring certificates, repeating timers that keep failing, and keys that a new
+   * `ttlMs` will remove; absent if there are none. They do not affect `healthy`.
    */
   readonly warnings?: readonly Remark[];
   /** What was saved aside in the bucket, newest first; absent if nothing was. It does not affect `healthy`. */

@@ -89,28 +89,30 @@ test("a resumed export is whole only if all its runs were, and reports what each
   const resume = async () => {
     const { how, stderr } = await run("export all --resume");
     assert.equal(readFileSync(at("all"), "utf8"), lines);
-    return { how, stderr, isWhole: existsSync(at("all.whole")) };
+    assert.equal(how, 1);
+    assert.match(stderr, /does not show one instant.*it was resumed/);
+    return { stderr, isWhole: existsSync(at("all.whole")) };
   };
 
   await interrupt("");
   const whole = await resume();
-  assert.deepEqual([whole.how, readdirSync(folder).sort()], [0, ["all", "all.whole"]]);
+  assert.deepEqual(readdirSync(folder).sort(), ["all", "all.whole"]);
   assert.match(whole.stderr, /running tasks of 1 key/);
 
   await interrupt(" --functions cart");
   await interrupt(" --resume");
   const partial = await resume();
-  assert.deepEqual([partial.how, partial.isWhole], [0, false]);
+  assert.equal(partial.isWhole, false);
   assert.match(partial.stderr, /earlier run of this export had --functions/);
 
   await interrupt("");
   const unfinished = { count: 1, keys: ["cart/half"] };
   writeFileSync(at("all.part.json"), JSON.stringify({ hasAllFunctions: true, unfinished }));
   const lacking = await resume();
-  assert.deepEqual([lacking.how, lacking.isWhole], [1, false]);
+  assert.equal(lacking.isWhole, false);
 
   // Version 0.7.0 leaves nothing but the lines.
   writeFileSync(at("all.part"), `${first}\n`);
   const old = await resume();
-  assert.deepEqual([old.how, old.isWhole], [0, false]);
+  assert.equal(old.isWhole, false);
 });

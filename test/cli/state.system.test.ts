@@ -93,18 +93,12 @@ test("an export goes on where it was killed, and has every key once", async () =
   await killed.ended;
   // As a crash in the middle of a line leaves it.
   if (existsSync(part)) await truncate(part, sizeOf(part) - 7);
-  const again = await run(
-    first,
-    "export",
-    "killed.ndjson",
-    ...(existsSync(part) ? ["--resume"] : []),
-  );
-  assert.equal(again.how, 0, again.stderr);
-  assert.deepEqual(await resultOf(first, "export", all), {
-    file: all,
-    keys: keyCount,
-    bytes: sizeOf(all),
-  });
+  const flags = existsSync(part) ? ["--resume"] : [];
+  const again = await run(first, "export", "killed.ndjson", ...flags);
+  assert.equal(again.how, flags.length, again.stderr);
+  const { at, ...result } = (await resultOf(first, "export", all)) as { at: string };
+  assert.deepEqual(result, { file: all, keys: keyCount, bytes: sizeOf(all) });
+  assert.ok(Date.parse(at) > 0);
   assert.equal(
     await readFile(path.join(folder, "killed.ndjson"), "utf8"),
     await readFile(all, "utf8"),
@@ -298,40 +292,42 @@ test("bad lines in a backup are reported once, and keep out no other key", async
   }
 });
 
-test("a backup begins again if a node dies while it is read, or fails if it cannot take back what it wrote", async (t) => {
-  const first = await start();
-  const nodes = [first];
-  t.after(() => Promise.all(nodes.map((node) => node.stop())));
-  for (let i = 0; i < 3; i++) nodes.push(await start([first.identity.address]));
-  await until("all have joined", patienceMs, () => whyBusy(nodes) === undefined);
-  // While they are empty, partitions go to their first owners at once.
-  const { routes } = first.parts;
-  const isHome = (_: unknown, at: number) => routes.primaryOf(at) === routes.ownersOf(at)[0];
-  await until("each leads its share", patienceMs, () => Array.from({ length: 16 }).every(isHome));
-  await resultOf(first, "import", all);
-  const whileOneDies = async (to: string): Promise<Ended> => {
-    await until("all is copied", patienceMs, () => whyBusy(nodes) === undefined);
-    const node = nodes.findLast((each) => each.status().primaries.length > 0) ?? assert.fail();
-    const read = node.readPartition.bind(node);
-    t.mock.method(node, "readPartition", async function* (...what: Parameters<typeof read>) {
-      for await (const entries of read(...what)) {
-        yield entries;
-        await node.stop();
-        await new Promise(() => undefined);
-      }
-    });
-    nodes.splice(nodes.indexOf(node), 1);
-    return run(first, "backup", to);
-  };
-  const repeated = await whileOneDies("repeated");
-  assert.equal(repeated.how, 0, repeated.stderr);
-  assert.match(repeated.stderr, /was interrupted: .*; beginning again[^]*no answer from/);
-  assert.match(repeated.stdout, /^3,000 keys in repeated, as of /);
-  const piped = await whileOneDies("-");
-  assert.equal(piped.how, 3);
-  assert.match(piped.stderr, /the backup was interrupted/);
-  assert.doesNotMatch(piped.stdout, /sha256/);
-});
+for (const command of ["backup", "export"])
+  test(`state ${command} begins again if a node dies while it reads, or fails if it cannot take back what it wrote`, async (t) => {
+    const first = await start();
+    const nodes = [first];
+    t.after(() => Promise.all(nodes.map((node) => node.stop())));
+    for (let i = 0; i < 3; i++) nodes.push(await start([first.identity.address]));
+    await until("all have joined", patienceMs, () => whyBusy(nodes) === undefined);
+    // While they are empty, partitions go to their first owners at once.
+    const { routes } = first.parts;
+    const isHome = (_: unknown, at: number) => routes.primaryOf(at) === routes.ownersOf(at)[0];
+    await until("each leads its share", patienceMs, () => Array.from({ length: 16 }).every(isHome));
+    await resultOf(first, "import", all);
+    const whileOneDies = async (to: string): Promise<Ended> => {
+      await until("all is copied", patienceMs, () => whyBusy(nodes) === undefined);
+      const node = nodes.findLast((each) => each.status().primaries.length > 0) ?? assert.fail();
+      const read = node.readPartition.bind(node);
+      t.mock.method(node, "readPartition", async function* (...what: Parameters<typeof read>) {
+        for await (const entries of read(...what)) {
+          yield entries;
+          await node.stop();
+          await new Promise(() => undefined);
+        }
+      });
+      nodes.splice(nodes.indexOf(node), 1);
+      return run(first, command, to);
+    };
+    const repeated = await whileOneDies(`repeated-${command}`);
+    assert.equal(repeated.how, 0, repeated.stderr);
+    assert.match(repeated.stderr, /was lost: .*; beginning again[^]*no answer from/);
+    assert.match(repeated.stdout, /^3,000 keys in repeated-\w+, as of /);
+    const piped = await whileOneDies("-");
+    assert.equal(piped.how, command === "backup" ? 3 : 1);
+    assert.match(piped.stderr, /the snapshot was lost/);
+    if (command === "export") assert.equal(keysIn(piped.stdout).length, keyCount);
+    assert.doesNotMatch(piped.stdout, /sha256/);
+  });
 
 test("backups of every released format can be restored", async (t) => {
   const backups = path.join(import.meta.dirname, "backups");

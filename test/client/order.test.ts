@@ -71,7 +71,7 @@ test("calls are sent once and in one round trip, also behind refusals and with i
   const handle = cluster.client.get("list", "a");
   const primary = cluster.node(cluster.primaryOf("list", "a"));
   await handle.add(0);
-  const before = primary.status().calls.served;
+  const before = primary.status().counters.served;
   const items = upTo(60).map((item) => (item % 4 === 1 ? -item : item));
   const codes = await Promise.all(
     items.map((item) =>
@@ -82,7 +82,7 @@ test("calls are sent once and in one round trip, also behind refusals and with i
     codes,
     items.map((item) => (item < 0 ? "failed_precondition" : "ok")),
   );
-  assert.equal(primary.status().calls.served - before, items.length);
+  assert.equal(primary.status().counters.served - before, items.length);
 });
 
 for (const idempotencyKey of [undefined, "later"]) {
@@ -91,7 +91,7 @@ for (const idempotencyKey of [undefined, "later"]) {
     const handle = cluster.client.get("list", "a");
     await handle.items();
     const primary = cluster.primaryOf("list", "a");
-    cluster.network.cutOneWay(primary, "client-1");
+    cluster.network.paths.cutOneWay(primary, "client-1");
     const calls = [handle.append(1), handle.with({ idempotencyKey }).add(2)].map(codeOf);
     await cluster.advance(100);
     cluster.crash(primary);

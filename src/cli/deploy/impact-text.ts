@@ -1,7 +1,7 @@
 /** Words the impact of other code on the stored data. */
 import type { Finding, FindingType, Impact, KeyExample } from "../../model/deploy-impact.ts";
 import { limits } from "../../model/limits.ts";
-import { counted, printable } from "../../views/wording.ts";
+import { counted, durationText, printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
 import type { Invocation } from "../verb.ts";
@@ -64,6 +64,8 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
       return `${name}: version falls to ${detail}, below that of ${keys}. Newer code will migrate each key again that this code writes. Unless this is older code, keep version as it was`;
     case "skipped":
       return `${name}: migrate differs from the running code, but will not run for ${keys}, already at version ${detail}. If it should, raise version`;
+    case "expiring":
+      return `${name} gets a ttlMs, so ${keys} will expire ${durationText(Number(detail))} after this code begins to run, unless they are written again. To keep keys, call ctx.expireIn on them`;
     case "migrated":
       return `${name}: migrate takes ${keys} ${detail}`;
     case "repeated":

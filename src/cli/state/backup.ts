@@ -11,12 +11,9 @@ import type { RunVerb } from "../verb.ts";
 import { linesName, manifestName, Tally, type Manifest } from "./backup-file.ts";
 import { Cluster } from "./cluster.ts";
 import { copyOut, keysOf, writeToStandardOutput, type Copying } from "./copy-out.ts";
-import { CutLost, holding, takeCut } from "./cut.ts";
+import { againIfLost, holding, takeCut, tellAbsent } from "./cut.ts";
 import { PartFile } from "./part-file.ts";
 import { tellLeftOut, UnfinishedKeys } from "./unfinished-keys.ts";
-
-/** How many times a backup into a folder is attempted if nodes die during it. */
-const attemptsMax = 3;
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [folder = "-"] = invocation.words;
@@ -24,13 +21,13 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (folder === "-") {
     const manifest = await copy({ cluster, terminal, write: writeToStandardOutput });
     await writeToStandardOutput(Buffer.from(textOf(manifest)));
-    tellWhatLacks(manifest, terminal);
+    tellAbsent(manifest, terminal);
     return tellLeftOut(manifest, terminal);
   }
-  const manifest = await copyToFolder(folder, cluster, terminal);
+  const manifest = await againIfLost(terminal, () => copyToFolder(folder, cluster, terminal));
   await writeFile(path.join(folder, manifestName), textOf(manifest));
   terminal.result(manifest, () => `${keysOf(manifest.keys)} in ${folder}, as of ${manifest.at!}`);
-  tellWhatLacks(manifest, terminal);
+  tellAbsent(manifest, terminal);
   return tellLeftOut(manifest, terminal);
 };
 
@@ -39,17 +36,14 @@ async function copyToFolder(
   cluster: Cluster,
   terminal: Terminal,
 ): Promise<Manifest> {
-  for (let attempt = 1; ; attempt += 1) {
-    const file = await begin(folder);
-    try {
-      const manifest = await copy({ cluster, terminal, write: (lines) => file.append(lines) });
-      await file.finish();
-      return manifest;
-    } catch (error) {
-      await file.close();
-      if (!(error instanceof CutLost) || attempt === attemptsMax) throw error;
-      warn(terminal, `${error.message}; beginning again`);
-    }
+  const file = await begin(folder);
+  try {
+    const manifest = await copy({ cluster, terminal, write: (lines) => file.append(lines) });
+    await file.finish();
+    return manifest;
+  } catch (error) {
+    await file.close();
+    throw error;
   }
 }
 
@@ -95,16 +89,6 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
     bytes,
     sha256: tally.sha256(),
   };
-}
-
-function tellWhatLacks({ absent }: Manifest, terminal: Terminal): void {
-  if (absent === undefined) return;
-  const lacking = "any calls that were served there without a majority are not included";
-  warn(terminal, `no answer from ${absent.join(", ")}: ${lacking}`);
-}
-
-function warn(terminal: Terminal, text: string): void {
-  terminal.comment(`${terminal.paint("yellow", "●")} ${text}`);
 }
 
 function textOf(manifest: Manifest): string {

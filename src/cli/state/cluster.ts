@@ -140,6 +140,10 @@ export class Patience {
     this.#limitMs = limitMs;
   }
 
+  get isOver(): boolean {
+    return performance.now() > this.#since + this.#limitMs;
+  }
+
   /** Restarts the time limit for retries, after progress was made. */
   renew(): void {
     this.#since = performance.now();
@@ -151,7 +155,7 @@ export class Patience {
    */
   async after(error: unknown): Promise<void> {
     const isPassing = error instanceof LatticeError && error.retryable;
-    if (!isPassing || performance.now() > this.#since + this.#limitMs) throw error;
+    if (!isPassing || this.isOver) throw error;
     await pause(this.#pauseMs);
     await this.#cluster.look().catch((failure: unknown) => {
       if (failure instanceof LatticeError && failure.code === "incompatible") throw failure;

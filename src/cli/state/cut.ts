@@ -1,15 +1,15 @@
 /**
- * Takes a cut, a consistent snapshot of the cluster, and keeps it alive while a backup reads it
+ * Takes a cut, a consistent snapshot of the cluster, and keeps it alive while a backup or an export reads it
  * (`features/backup/README.md`).
  */
 import { LatticeError } from "latticework";
+import type { Terminal } from "../terminal.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 
 /** A consistent snapshot that the nodes hold for a backup, as `/admin/cut` describes it. */
 export interface Cut {
   readonly id: string;
   readonly at: string;
-  /** The value for the manifest's field of this name. */
   /** The node that holds each partition's snapshot, indexed by partition. */
   readonly holders: readonly string[];
   /** The members that did not take part in the snapshot. */
@@ -20,6 +20,8 @@ export interface Cut {
 const keepMs = 10_000;
 /** The pause between attempts to take a snapshot, since each attempt may briefly delay calls. */
 const attemptPauseMs = 1_000;
+/** How many times a file is begun if nodes die while it is written. */
+const attemptsMax = 3;
 
 /**
  * Takes a consistent snapshot.
@@ -57,9 +59,37 @@ export async function holding<T>(
   }
 }
 
-/** Thrown when a node has lost its part of a backup's snapshot, so the backup must start over. */
+/** Repeats `write`, which takes a cut and writes a file from its beginning, if it loses that cut. */
+export async function againIfLost<T>(
+  terminal: Terminal,
+  write: (isLastAttempt: boolean) => Promise<T>,
+): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await write(attempt === attemptsMax);
+    } catch (error) {
+      if (!(error instanceof CutLost) || attempt === attemptsMax) throw error;
+      warn(terminal, `${error.message}; beginning again`);
+    }
+  }
+}
+
+export function tellAbsent(
+  { absent = [] }: Partial<Pick<Cut, "absent">>,
+  terminal: Terminal,
+): void {
+  if (absent.length === 0) return;
+  const lacking = "any calls that were served there without a majority are not included";
+  warn(terminal, `no answer from ${absent.join(", ")}: ${lacking}`);
+}
+
+function warn(terminal: Terminal, text: string): void {
+  terminal.comment(`${terminal.paint("yellow", "●")} ${text}`);
+}
+
+/** Thrown when a node has lost its part of a snapshot. */
 export class CutLost extends LatticeError {
   constructor(cause: LatticeError) {
-    super("unavailable", `the backup was interrupted: ${cause.message}`, { cause });
+    super("unavailable", `the snapshot was lost: ${cause.message}`, { cause });
   }
 }

@@ -17,11 +17,22 @@ export interface Wanted {
    */
   readonly partition: number;
   readonly after: string;
-  readonly cut?: Cut;
+  readonly cut?: Cut | undefined;
+  readonly fallback?: Fallback;
   /** If given, partly written keys do not fail the read. This takes out the lines that name them. */
   readonly unfinished?: { filter(lines: Buffer): Buffer };
   /** If given, the nodes say what the lines leave out. This takes those remarks out again. */
   readonly omissions?: { filter(lines: Buffer): Buffer };
+}
+
+/** Lets a read go on where it would otherwise fail. */
+export interface Fallback {
+  /** Whether a partition has been given up, so that the others are not waited for. */
+  readonly hasMissed: boolean;
+  /** Is told that the cut cannot be read. Unless this throws, the partition is then read from its primary. */
+  cutLost(error: LatticeError): void;
+  /** Is told that a partition stays out of reach. Its remaining keys are then left out. */
+  missed(partition: number): void;
 }
 
 export interface Piece {
@@ -84,11 +95,13 @@ async function* readPartition(
   wanted: Wanted,
 ): AsyncGenerator<Buffer> {
   const patience = new Patience(cluster);
+  const { fallback } = wanted;
+  let { cut } = wanted;
   let last: Buffer | undefined;
   for (;;) {
     const after = last === undefined ? wanted.after : nameIn(lastLineOf(last));
-    const query = queryOf({ ...wanted, after });
-    const holder = wanted.cut?.holders[partition];
+    const query = queryOf({ ...wanted, after, cut });
+    const holder = cut?.holders[partition];
     try {
       const { operator, forwards } = sourceOf(cluster, partition, holder);
       if (forwards) query.set("forward", holder ?? "");
@@ -101,8 +114,20 @@ async function* readPartition(
       }
       return;
     } catch (error) {
-      if (holder !== undefined && isNotFound(error)) throw new CutLost(error);
-      await patience.after(error);
+      if (!(error instanceof LatticeError)) throw error;
+      const isLost = cut !== undefined && error.code === "not_found";
+      if (!isLost && error.retryable && fallback?.hasMissed !== true && !patience.isOver) {
+        await patience.after(error);
+      } else if (fallback === undefined) throw isLost ? new CutLost(error) : error;
+      else if (cut !== undefined && (isLost || error.retryable || error.code === "too_large")) {
+        fallback.cutLost(isLost ? new CutLost(error) : error);
+        cut = undefined;
+        patience.renew();
+      } else if (error.retryable) {
+        // This throws if no node answers at all.
+        if (!fallback.hasMissed) await cluster.look();
+        return fallback.missed(partition);
+      } else throw error;
     }
   }
 }
@@ -125,10 +150,6 @@ function sourceOf(cluster: Cluster, partition: number, holder: string | undefine
   const source = cluster.sourceAt(holder);
   if (source !== undefined) return source;
   throw new LatticeError("not_found", `${holder}, which held a part of it, is gone`);
-}
-
-function isNotFound(error: unknown): error is LatticeError {
-  return error instanceof LatticeError && error.code === "not_found";
 }
 
 async function* wholeLines(source: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {

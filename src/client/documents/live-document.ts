@@ -42,7 +42,7 @@ export interface DocumentEvents {
    * `Y.UndoManager`.
    */
   replaced: [];
-  /** The document has stopped synchronizing. `error` is `undefined` if you closed it. */
+  /** The document has stopped synchronizing. `error` is `undefined` if you closed it, and no edit was lost. */
   closed: [error: LatticeError | undefined];
 }
 
@@ -69,6 +69,9 @@ export interface LiveDocument<F> extends AsyncDisposable {
     event: E,
     listener: (...told: DocumentEvents[E]) => void,
   ): () => void;
-  /** Waits up to five seconds for edits to be saved, if there is a connection, and destroys `doc`. */
+  /**
+   * Waits up to five seconds for edits to be saved, and destroys `doc`.
+   * @throws LatticeError `unavailable` if edits are neither saved nor stored offline
+   */
   close(): Promise<void>;
 }

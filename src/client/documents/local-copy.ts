@@ -17,7 +17,8 @@ export interface CopyStore {
   readonly records: readonly CopyRecord[];
   /** Appends `record` to the stored copy, or rewrites the whole copy if there is no record. */
   write(copy: LocalCopy, record?: CopyRecord): Promise<void>;
-  close(): Promise<void>;
+  /** Resolves with false if the stored copy lacks something, because a write has failed. */
+  close(): Promise<boolean>;
 }
 
 const slackBytes = 64 * 1024;

@@ -79,6 +79,9 @@ class OpenDocument {
   /** Collects local updates while the document is being replaced; otherwise `undefined`. */
   #merged: Uint8Array[] | undefined;
   #end: LatticeError | undefined;
+  #closing: Promise<void> | undefined;
+  /** Once the document has ended, whether its store has all of it. */
+  #isStored: Promise<boolean> | undefined;
 
   constructor(
     host: DocumentHost,
@@ -141,10 +144,22 @@ class OpenDocument {
     return () => void this.#listeners.delete(entry);
   }
 
-  async close(): Promise<void> {
-    if (this.#host.presence.status.connected)
+  /** Reports lost edits once, so that a caller who has handled that can still dispose of the document. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close().finally(() => (this.#closing = Promise.resolve())));
+  }
+
+  async #close(): Promise<void> {
+    if (this.#store === undefined || this.#host.presence.status.connected)
       await this.#until(() => this.isSaved, closeMsMax).catch(() => false);
-    await this.#finish();
+    const isLost = !this.isSaved && this.#store === undefined;
+    const message = `${this.#name} was closed with edits that no node has confirmed; to wait for that, await saved() first`;
+    const lost = new LatticeError("unavailable", message, {
+      indeterminate: true,
+      cause: this.#end,
+    });
+    await this.#finish(isLost ? lost : undefined);
+    if (!this.isSaved && (await this.#isStored) !== true) throw lost;
   }
 
   /** Closes the document at once, because its unsaved edits must not be sent as another user. */
@@ -340,7 +355,7 @@ class OpenDocument {
     this.#link?.close();
     this.#emit("closed", error);
     this.#guard(() => this.doc.destroy());
-    await this.#store?.close();
+    await (this.#isStored = this.#store?.close());
     this.#host.dependants.delete(this);
   }
 

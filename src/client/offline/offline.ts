@@ -195,7 +195,10 @@ export class Offline {
   async close(): Promise<void> {
     this.#end.abort();
     const documents = [...this.#host.dependants].filter((other) => other !== this);
-    await Promise.all([this.#calls?.close(), ...documents.map((document) => document.close())]);
+    await Promise.allSettled([
+      this.#calls?.close(),
+      ...documents.map((document) => document.close()),
+    ]);
     (this.#database as unknown as { close(): void }).close();
   }
 

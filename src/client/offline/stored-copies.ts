@@ -71,23 +71,30 @@ export class StoredCopies {
     /** The position of the next record; 0 makes the next write store the whole copy. */
     let position = 0;
     let written = Promise.resolve();
+    let isWhole = true;
     return {
       records: await this.#read(name.id),
       write: (copy, record) => {
         const from = record === undefined ? 0 : position;
         const records = from === 0 ? copy.records : [record!];
         position = from + records.length;
-        return (written = this.#write(name, copy, from, records).catch((error: unknown) => {
-          position = 0;
-          this.#platform.logger.error("a document could not be stored in the browser", {
-            ...name,
-            error,
-          });
-        }));
+        const succeeded = (): void => void (isWhole ||= from === 0);
+        return (written = this.#write(name, copy, from, records).then(
+          succeeded,
+          (error: unknown) => {
+            position = 0;
+            isWhole = false;
+            this.#platform.logger.error("a document could not be stored in the browser", {
+              ...name,
+              error,
+            });
+          },
+        ));
       },
       close: async () => {
         await written;
         await release();
+        return isWhole;
       },
     };
   }

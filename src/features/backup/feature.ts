@@ -8,7 +8,7 @@ import { timersFeature } from "../timers/feature.ts";
 import { adoptionOperation, adoptOperation } from "./adopt-operation.ts";
 import { attachmentsOperation, attachmentsQuery } from "./attachments.ts";
 import { stillReserved } from "./cut-entry.ts";
-import { cutOperation, HeldCuts } from "./held-cuts.ts";
+import { cutOperation, decisionOperation, HeldCuts } from "./held-cuts.ts";
 import { batchOperation, loadOperation } from "./load-rows.ts";
 import { placeholderHooks } from "./placeholders.ts";
 import { restorationOperation, restoreOperation } from "./restore-key.ts";
@@ -56,6 +56,7 @@ export const backupFeature: Feature<Backups> = (runtime) => {
       [restoreOperation]: restorationOperation(runtime, staged),
       [loadOperation]: batchOperation(runtime, staged),
       ...answering(cutOperation, ({ input }) => cuts.answer(input)),
+      ...answering(decisionOperation, ({ input }) => cuts.answerDecision(input)),
     },
     admit: (turn, entity) => {
       if (entity.isReserved) return admitToReserved(turn, runtime);

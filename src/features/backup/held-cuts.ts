@@ -10,10 +10,20 @@ import { sharesWithinKeys } from "../../model/memory-shares.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Entity } from "../../state/entity.ts";
+import { decisionsOf } from "../../state/envelope/ledger.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 
 export const cutOperation: RequestName<CutRequest, LedPartitions> = "(cut)";
+
+/** Asks whether a root had decided to commit an attempt at the instant of a cut. Only its holder answers. */
+export const decisionOperation: RequestName<DecisionRequest, boolean> = "(cut-decision)";
+
+interface DecisionRequest {
+  readonly id: string;
+  readonly root: EntityName;
+  readonly attempt: string;
+}
 
 export type CutRequest =
   | { readonly step: "survey" }
@@ -44,6 +54,8 @@ export interface FrozenPartition {
   readonly newIncarnation: number;
   /** Deduplication records that expired before this cluster time no longer count. */
   readonly watermark: number;
+  /** The cluster time at which the expiry of its keys is judged. */
+  readonly frozenAt: number;
   /**
    * Set if the copy has changes that may never be committed, and that its history does not describe.
    * Only the `changed` keys may then be read, unless that is `undefined`.
@@ -55,6 +67,7 @@ export interface FrozenPartition {
 const idleMsMax = 60_000;
 const lookMs = 1_000;
 const cutsMax = 8;
+const decisionMs = 10_000;
 
 interface Part extends FrozenPartition {
   readonly replica: Replica<Entity>;
@@ -129,6 +142,25 @@ export class HeldCuts {
     throw cut?.problem ?? new LatticeError("not_found", lost);
   }
 
+  answerDecision({ id, root, attempt }: DecisionRequest): boolean {
+    const entity = this.partOf(id, this.#runtime.partitions.partitionOf(root)).copy.glance(root);
+    return entity !== undefined && decisionsOf(entity).has(attempt);
+  }
+
+  /**
+   * Whether a transaction had committed at the instant of a cut, so that its intents count.
+   * @throws LatticeError `not_found` if no node holds the root's partition any more
+   */
+  async isDecided(request: DecisionRequest): Promise<boolean> {
+    const { self, requests } = this.#runtime;
+    const answers = [self, ...requests.peers].map((node) =>
+      requests.ask(node, decisionOperation, request, { timeoutMs: decisionMs }),
+    );
+    return Promise.any(answers).catch(() => {
+      throw new LatticeError("not_found", `the node that held ${request.root} is gone`);
+    });
+  }
+
   /** Frees one partition of a backup snapshot after it has been read to the end. */
   release(id: string, partition: PartitionId): void {
     const cut = this.#cuts.get(id);
@@ -201,7 +233,8 @@ export class HeldCuts {
   #partFrom(replica: Replica<Entity>, freeze: Replica<Entity>["freeze"]): Part {
     const { leadership, forgottenBefore: watermark } = replica;
     const { at, newIncarnation } = replica.history!;
-    const part = { replica, leadership, at, newIncarnation, watermark, bytes: 0 };
+    const frozenAt = this.#runtime.expiryNow();
+    const part = { replica, leadership, at, newIncarnation, watermark, frozenAt, bytes: 0 };
     const copy = freeze((bytes) => {
       part.bytes += bytes;
       this.#bytes += bytes;
@@ -219,7 +252,13 @@ export class HeldCuts {
     resume(cut);
     const confirming = unchanged.map(([partition, part]) => this.#confirmTerm(partition, part));
     const confirmed = await Promise.all(confirming);
-    return unchanged.filter((_, at) => confirmed[at]).map(([partition]) => partition);
+    const kept = new Set(
+      unchanged.filter((_, at) => confirmed[at]).map(([partition]) => partition),
+    );
+    // A primary that has been replaced must not answer for its partition.
+    for (const partition of cut.parts.keys())
+      if (!kept.has(partition)) this.#release(cut, partition);
+    return [...kept];
   }
 
   /** @throws LatticeError `unavailable` unless calls have been paused ever since the cut was frozen */

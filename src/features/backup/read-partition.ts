@@ -17,7 +17,9 @@ import { asCell } from "../../state/crdt/dict-node.ts";
 import { versionField } from "../../state/crdt/field-tag.ts";
 import { versionIn } from "../../state/envelope/code-version.ts";
 import type { Entity } from "../../state/entity.ts";
+import { hasIntent, intentOf } from "../../state/envelope/ledger.ts";
 import { writtenOf } from "../../state/plain.ts";
+import { ifCommitted } from "../../state/settled.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { tablesOf } from "../../state/whole-tables.ts";
 import { hasUndeclaredInRecords } from "../../state/undeclared-fields.ts";
@@ -41,10 +43,7 @@ export interface ReadOptions {
   readonly after: EntityName;
   /** Whether to return readable values, for exports, or encoded entities, for backups. */
   readonly form: "values" | "images";
-  /**
-   * The id of the backup snapshot to read, which this node must hold. Its keys are always returned
-   * as encoded entities.
-   */
+  /** The id of the snapshot to read, which this node must hold. */
   readonly cut?: string | undefined;
   /** Receives the partly written keys, which are then left out. Otherwise such a key fails the read. */
   readonly skip?: (name: EntityName) => void;
@@ -59,7 +58,7 @@ export interface ReadOptions {
 export interface Reading {
   readonly platform: Pick<Platform, "clock" | "timers">;
   readonly partitions: Runtime["partitions"];
-  readonly cuts: Pick<HeldCuts, "partOf" | "release">;
+  readonly cuts: Pick<HeldCuts, "partOf" | "isDecided" | "release">;
   readonly registry: Registry;
   readonly expiryNow: Runtime["expiryNow"];
 }
@@ -84,7 +83,7 @@ export async function* readPartition(
   const source =
     cut === undefined
       ? await present(reading, partition, { form, omit })
-      : frozen(reading, partition, cut);
+      : frozen(reading, partition, cut, { form, omit });
   // Claim keys are made anew when their holders are written.
   const claimKeys = claimKeyOf("");
   const isWanted = (name: EntityName): boolean =>
@@ -95,7 +94,7 @@ export async function* readPartition(
   let bytes = 0;
   const sorting = sortInSteps([...source.names], isWanted);
   for (const name of await withPauses(sorting, () => letOthersRun(reading.platform))) {
-    const entity = source.glance(name);
+    let entity = source.glance(name);
     if (entity === undefined) continue;
     if (skip !== undefined && entity.isReserved) {
       // The keys before it go first, since a reader resumes after the last name that it has seen.
@@ -103,7 +102,9 @@ export async function* readPartition(
       skip(name);
       continue;
     }
-    if (source.needsYjs && entity.documentsIfAny !== undefined) await withYjs();
+    if (form === "values" && (hasIntent(entity) || entity.documentsIfAny !== undefined))
+      entity = await readable(reading, source, entity, cut);
+    if (entity === undefined) continue;
     const entry = source.entryOf(entity);
     if (entry !== undefined) slice.push(entry);
     bytes += entity.byteSize;
@@ -114,12 +115,31 @@ export async function* readPartition(
     await letOthersRun(reading.platform);
   }
   yield slice;
-  if (cut !== undefined) reading.cuts.release(cut, partition);
+  // The export of another partition may yet ask for a decision of this one.
+  if (cut !== undefined && form === "images") reading.cuts.release(cut, partition);
+}
+
+/** Returns a key as an export shows it. In a cut, that includes an intent whose root had decided. */
+async function readable(
+  { cuts }: Reading,
+  source: Source,
+  entity: Entity,
+  id: string | undefined,
+): Promise<Entity | undefined> {
+  const intent = intentOf(entity);
+  // A node that lacks a function's definition may hold its documents without having loaded Yjs.
+  if (entity.documentsIfAny !== undefined && loadedYjs() === undefined) await loadYjs();
+  const isDecided =
+    id !== undefined &&
+    intent !== undefined &&
+    (await cuts.isDecided({ id, root: intent.root, attempt: intent.attempt }));
+  // The object may have changed meanwhile.
+  const again = source.glance(entity.name);
+  return again && isDecided ? ifCommitted(again) : again;
 }
 
 interface Source {
   readonly names: Iterable<EntityName>;
-  readonly needsYjs: boolean;
   readonly glance: (name: EntityName) => Entity | undefined;
   readonly entryOf: (entity: Entity) => AnyEntry | undefined;
 }
@@ -132,34 +152,46 @@ async function present(
   await committed(reading, partition);
   return {
     names: leader(reading, partition).entityNames(),
-    needsYjs: form === "values",
     glance: (name) => leader(reading, partition).glance(name),
     entryOf: (entity) => {
-      const kinds = omit === undefined ? [] : omissionsOf(entity, reading);
-      if (kinds.length > 0) omit!(entity.name, kinds);
-      if (holdsNothing(entity)) return undefined;
-      return form === "images" ? imageOf(entity) : entryOf(entity, reading);
+      if (form === "values") return exported(entity, reading, omit);
+      return holdsNothing(entity) ? undefined : imageOf(entity);
     },
   };
 }
 
-function frozen({ cuts, expiryNow }: Reading, partition: PartitionId, cut: string): Source {
-  const { copy, watermark } = cuts.partOf(cut, partition);
+function frozen(
+  { cuts, registry, expiryNow }: Reading,
+  partition: PartitionId,
+  cut: string,
+  { form, omit }: Pick<ReadOptions, "form" | "omit">,
+): Source {
+  const { copy, watermark, frozenAt } = cuts.partOf(cut, partition);
+  const then = { registry, expiryNow: () => frozenAt };
+  // An intent that is left belongs to a transaction that had not committed.
+  const omitLeft: typeof omit = (name, all) => {
+    const kinds = all.filter((kind) => kind !== "transactions");
+    if (kinds.length > 0) omit!(name, kinds);
+  };
   return {
     names: copy.names(),
-    needsYjs: false,
     // The copy is looked up each time, because a released copy would show the current state.
     glance: (name) => cuts.partOf(cut, partition).copy.glance(name),
-    entryOf: (entity) => cutEntryOf(entity, watermark, expiryNow()),
+    entryOf: (entity) =>
+      form === "values"
+        ? exported(entity, then, omit && omitLeft)
+        : cutEntryOf(entity, watermark, expiryNow()),
   };
 }
 
-/**
- * Loads Yjs if necessary. A node that lacks a function's definition may hold its documents without
- * having loaded Yjs.
- */
-async function withYjs(): Promise<void> {
-  if (loadedYjs() === undefined) await loadYjs();
+function exported(
+  entity: Entity,
+  services: Pick<Reading, "registry" | "expiryNow">,
+  omit: ReadOptions["omit"],
+): LazyEntry | undefined {
+  const kinds = omit === undefined ? [] : omissionsOf(entity, services);
+  if (kinds.length > 0) omit!(entity.name, kinds);
+  return holdsNothing(entity) ? undefined : entryOf(entity, services);
 }
 
 /**
@@ -225,7 +257,7 @@ function hiddenIn(entity: Entity): Pick<LazyEntry, "claims" | "timers" | "expire
   return {
     ...(hasClaims(entity) && { claims: plainClaimsOf(entity) }),
     ...(timers.length === 0 ? {} : { timers: timers.map(timerOf) }),
-    ...(expireAt === undefined ? {} : { expiresAt: expireAt }),
+    ...(expireAt === undefined ? {} : { expiresAt: Math.ceil(expireAt) }),
   };
 }
 

@@ -4,6 +4,7 @@ import { timersFeature } from "../timers/feature.ts";
 import { ExpirySweep } from "./expiry-sweep.ts";
 import { failedExpiry, keptExpiry } from "./failed-expiry.ts";
 import { expiryInTurns, timerCountOf, timersOf } from "./expiry-turns.ts";
+import { OldKeys } from "./old-keys.ts";
 
 export const expiryFeature: Feature = (runtime) => {
   const { driver } = runtime.use(timersFeature);
@@ -13,22 +14,29 @@ export const expiryFeature: Feature = (runtime) => {
     keptCall: (timer, entity) => keptExpiry(timer, entity, runtime),
   });
   const sweep = new ExpirySweep(runtime);
+  const oldKeys = new OldKeys(runtime);
   return {
     ...expiryInTurns(runtime, (name) => driver.delivery.expiryIsAwaited(name)),
     ...failedExpiry(runtime),
     onCommit: (partition, entity, cause) => {
-      if (entity.expireAt !== undefined && cause !== "fork")
-        sweep.note(partition, entity.name, entity);
+      if (cause === "fork") return;
+      const { name, expireAt } = entity;
+      if (expireAt !== undefined) sweep.note(partition, name, entity);
+      oldKeys.note(partition, name, expireAt);
     },
     onDormant: (partition, name, summary, isDormant) => {
-      if (isDormant) sweep.note(partition, name, summary);
+      if (!isDormant) return;
+      sweep.note(partition, name, summary);
+      oldKeys.note(partition, name, summary.expireAt);
     },
     // A key that a wrong clock has marked as expired still runs its timers.
     wakeAt: (_, { lapsedAt, expireAt, wakeAt }) =>
       lapsedAt > 0 && Math.max(wakeAt, runtime.clusterNow()) < expireAt ? wakeAt : Infinity,
     onPartition: (partition, leads) => {
       if (!leads) sweep.partitionEnded(partition);
+      oldKeys.partitionChanged(partition, leads);
     },
+    reports: { oldKeys: () => oldKeys.counts },
     onNode: ({ type }) => {
       if (type === "memory-short") sweep.makeRoom();
     },

@@ -15,6 +15,7 @@ import { failingTimersOf } from "./failing-timers.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { buildRemarks } from "./index-builds.ts";
 import { nodeViewOf } from "./nodes.ts";
+import { oldKeysOf } from "./old-keys.ts";
 import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { evictedRefusalCountOf, lostSendsOf } from "./refused.ts";
@@ -38,6 +39,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     { connectors, troubles: ofConnectors },
     savedAside,
     failingTimers,
+    oldKeys,
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "load"),
@@ -52,6 +54,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     connectorsOf(node, principal),
     savedAsideOf(node),
     failingTimersOf(node, principal),
+    oldKeysOf(node),
   ]);
   const isWaiting = hasSilent(members, health);
   const troubles = [
@@ -69,6 +72,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...unheardRemarks(health),
     ...certificateRemarks(statuses),
     ...(isWaiting ? [] : failingTimers),
+    ...oldKeys,
   ];
   return {
     cluster: node.parts.settings.cluster,

@@ -6,6 +6,9 @@
  *     0        never expires, whatever its function says
  *     -at      expired at that time, and has *lapsed*: a commit has noted it (`Draft.take`)
  *
+ * A time that ends in half a millisecond is *provisional*: the node has given it to a key that was
+ * written before its function had a `ttlMs`, and takes it back if the function loses that again.
+ *
  * An expired entity reads as empty, based on the clock alone. Its contents stay until it is written
  * again, or deleted long after it has lapsed, so a wrong clock destroys nothing.
  *
@@ -22,6 +25,14 @@ export const expiryTimerId = "";
 /** Converts an expiry time to its stored form, in which `Infinity` (never) is 0. */
 export function expiryValue(at: number): number {
   return at === Infinity ? 0 : at;
+}
+
+export function provisionalExpiry(at: number): number {
+  return Math.ceil(at) - 0.5;
+}
+
+export function isProvisional(expiry: unknown): boolean {
+  return typeof expiry === "number" && expiry % 1 === 0.5;
 }
 
 /** The latest of a cell's concurrently written expiry times, in its stored form. */
@@ -46,7 +57,7 @@ export function lapsedAtIn(cell: CellEntry): HybridTime {
  */
 export function expiryTimerIn(cell: CellEntry, operation: string): EntityTimer | undefined {
   const { value, writer, sequence } = latest(cell);
-  const at = value as number;
+  const at = Math.ceil(value as number);
   if (at <= 0) return undefined;
   const setting = { id: expiryTimerId, operation, at, every: undefined, input: noInput };
   return { ...setting, writer, sequence };

@@ -477,3 +477,29 @@ test("rules that cannot work are refused with the definition", () => {
   refuses({ documents: { read: true }, state: {} }, /need a field of crdt.text/);
   refuses({ state: { all: crdt.map(crdt.list()) } }, /cannot hold lists/);
 });
+
+test("closing fails once if edits are lost, and waits for a connection that returns", async () => {
+  await using s = await stage();
+  const [ann, bob] = [await s.open(), await s.open()];
+  ann.cutOff();
+  ann.body.insert(0, "lost");
+  await assert.rejects(ann.close(), { code: "unavailable", indeterminate: true });
+  assert.deepEqual(ann.told, ["unavailable"]);
+  await ann.close();
+
+  for (const id of s.ids) s.cluster.network.reset(bob.host, id);
+  await s.cluster.advance(1);
+  bob.body.insert(0, "kept");
+  await bob.close();
+  assert.equal(await s.body(), "kept");
+});
+
+test("closing a client fails if one of its documents loses edits", async () => {
+  await using s = await stage(1);
+  const client = await s.cluster.connect();
+  const { state } = await client.open("note", "a");
+  s.cluster.crash(s.ids[0]!);
+  state.body.insert(0, "lost");
+  await assert.rejects(client.close(), { code: "unavailable", message: /note\/a was closed/ });
+  assert.equal(client.status().connected, false);
+});

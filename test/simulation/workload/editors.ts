@@ -121,7 +121,8 @@ export class Editors {
       await time.sleep(1_000);
     }
     for (const { client } of [...this.#editors, { client: reader }])
-      await time.settled(client.close());
+      // A stranded editor is told that its edits are lost.
+      await time.settled(Promise.allSettled([client.close()]));
     // It is compacted once more.
     await time.sleep(4_000);
     await rest();

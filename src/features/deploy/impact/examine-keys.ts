@@ -116,6 +116,8 @@ function noteStored(
   const { isRemoved, dueVersion = 0, loweredVersion = Infinity, isMigrateChanged } = plan;
   if (isRemoved) findings.note("hidden-function", "");
   for (const field of hiddenFieldsOf(entity, plan)) findings.note("hidden-field", field);
+  if (plan.addedTtlMs !== undefined && entity.expireAt === undefined)
+    findings.note("expiring", String(plan.addedTtlMs));
   // With new code to try, the trial compares what `migrate` has made of the key.
   if (next === undefined) findings.noteTypes(entity, plan.retyped ?? []);
   const version = versionOf(entity);

@@ -17,6 +17,8 @@ export interface Plan {
   readonly dueVersion?: number | undefined;
   /** The new version, if it is below the running one. */
   readonly loweredVersion?: number | undefined;
+  /** The new `ttlMs`, if the running code has none. */
+  readonly addedTtlMs?: number | undefined;
   /** The bundle whose `migrate`, `index` and schemas are tried. Without it, no user code runs. */
   readonly bundleId?: string | undefined;
   readonly isMigrateChanged?: boolean;
@@ -93,7 +95,9 @@ function removalsOf(functionName: string, before: Definitions, after: Definition
   );
   const inRecords = removedRecordFields(old, shape ?? {});
   removedFields.push(...inRecords.map(({ label }) => label));
-  return { functionName, isRemoved: shape === undefined, removedFields, inRecords };
+  const hadTtl = before.get(functionName)?.settings.ttlMs !== undefined;
+  const addedTtlMs = hadTtl ? undefined : after.get(functionName)?.settings.ttlMs;
+  return { functionName, isRemoved: shape === undefined, removedFields, inRecords, addedTtlMs };
 }
 
 /** Whether a plan looks for more than the types of values. */
@@ -102,11 +106,12 @@ export function hasImpact({
   removedFields,
   dueVersion,
   loweredVersion,
+  addedTtlMs,
   bundleId,
 }: Plan): boolean {
   return (
     isRemoved ||
     removedFields.length > 0 ||
-    (dueVersion ?? loweredVersion ?? bundleId) !== undefined
+    (dueVersion ?? loweredVersion ?? addedTtlMs ?? bundleId) !== undefined
   );
 }
