@@ -22,12 +22,12 @@ export const expiryFeature: Feature = (runtime) => {
       if (cause === "fork") return;
       const { name, expireAt } = entity;
       if (expireAt !== undefined) sweep.note(partition, name, entity);
-      oldKeys.note(partition, name, expireAt);
+      oldKeys.committed(partition, entity, expireAt);
     },
     onDormant: (partition, name, summary, isDormant) => {
       if (!isDormant) return;
       sweep.note(partition, name, summary);
-      oldKeys.note(partition, name, summary.expireAt);
+      oldKeys.dormant(partition, name, summary.expireAt);
     },
     // A key that a wrong clock has marked as expired still runs its timers.
     wakeAt: (_, { lapsedAt, expireAt, wakeAt }) =>

@@ -62,11 +62,17 @@ export class OldKeys {
   }
 
   /** Notes a key that may have a wrong expiry, such as one that replaced code has just written. */
-  note(partition: PartitionId, name: EntityName, expireAt: number | undefined): void {
-    if (expireAt !== undefined && !isProvisional(expireAt)) return;
-    const hasTtl = this.#prefixes.length > 0 && this.#hasTtl(name);
-    if (hasTtl !== (expireAt === undefined) || this.#due.has(partition)) return;
-    if (this.#wrongKey(partition, name) !== undefined) this.#walkSoon(partition);
+  committed(partition: PartitionId, entity: Entity, expireAt: number | undefined): void {
+    const isSuspect =
+      expireAt === undefined
+        ? this.#prefixes.length > 0 && this.#hasTtl(entity.name)
+        : isProvisional(expireAt);
+    if (isSuspect && this.#isWrong(entity)) this.#walkSoon(partition);
+  }
+
+  dormant(partition: PartitionId, name: EntityName, expireAt: number): void {
+    if (isProvisional(expireAt) && !this.#hasTtl(name) && expireAt > this.#runtime.expiryNow())
+      this.#walkSoon(partition);
   }
 
   #hasTtl(name: EntityName): boolean {
@@ -136,10 +142,10 @@ export class OldKeys {
   #wrongKey(partition: PartitionId, name: EntityName): Entity | undefined {
     const replica = this.#runtime.partitions.replica(partition);
     const known = replica?.awakeEntity(name) ?? replica?.knownSummary(name);
-    if (known === undefined) return undefined;
-    const { expireAt = Infinity } = known;
+    // A stored key that holds only state may have no summary yet.
+    const expireAt = known?.expireAt ?? Infinity;
     if (this.#hasTtl(name) ? expireAt < Infinity : !isProvisional(expireAt)) return undefined;
-    const entity = replica!.glance(name);
+    const entity = replica?.glance(name);
     return entity !== undefined && this.#isWrong(entity) ? entity : undefined;
   }
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { createTestCluster } from "../../../src/entry/testing.ts";
 import { oldKeysOf } from "../../../src/gateway/views/old-keys.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { isProvisional } from "../../../src/state/envelope/expiry.ts";
@@ -95,15 +96,31 @@ test("a rollback takes the expiry of old keys back", async () => {
   await stage.end();
 });
 
-test("SAMPLE", async () => {
-  const stage = await start();
-  const { partitions } = stage.node("a").parts;
-  const e = partitions.replica(partitions.partitionOf("session/old"))!.glance("session/old")!;
-  console.log(
-    Buffer.from(e.encode()).toString("base64"),
-    e.expireAt,
-    isProvisional(e.expireAt),
-    Entity.name,
-  );
-  await stage.end();
+test("a restart with a ttlMs begins the time of stored keys, and a second one does not", async () => {
+  const functions = { session: sessionOf({}), log };
+  await using cluster = await createTestCluster({
+    functions,
+    nodes: 1,
+    dataDir: true,
+    partitions: 4,
+  });
+  const restart = async (options: { ttlMs?: number }) => {
+    await cluster.leave("node-1");
+    await cluster.restart("node-1", { functions: { session: sessionOf(options), log } });
+    await cluster.advance(0.6 * ttlMs);
+    return cluster.client.get("session", "old").user();
+  };
+  await cluster.client.get("session", "old").signIn();
+  assert.equal(await restart({ ttlMs }), "old");
+  assert.equal(await restart({}), "old");
+  assert.equal(await restart({ ttlMs }), "old");
+  assert.equal(await restart({ ttlMs }), "");
+});
+
+test("a provisional expiry that version 0.9.0 has stored is still one", () => {
+  const image =
+    "BQCAkJnVtrubAwHYzsOt99OhBAIAAgZyL3VzZXIBAQGAkJnVtrubAwSjb2xkAnIvAQECgJCZ1ba7mwMJy0J5t23H65gAARVsbXJzdVZPV2RGc2dHUGN3N09wWE4BAAEBw73strczkoGj9MyJlQ0AAICQmdW2u5sDAAAAAAAA";
+  const entity = Entity.decode("session/old", Buffer.from(image, "base64"));
+  assert.ok(isProvisional(entity.expireAt));
+  assert.equal(entity.expiryTimer("")?.at, 1_767_225_720_506);
 });
