@@ -186,7 +186,7 @@ for (const form of ["packed", "cold"] as const) {
     assert.equal(await time.settled(get("tally", "expired").count()), 6);
   });
 
-  test(`a new follower and a new ttlMs apply to ${form} keys from their next change`, async () => {
+  test(`a new follower applies to ${form} keys from their next change, and a new ttlMs at once`, async () => {
     const { time, get, each, primary, assertIdle } = await start(form, ["a"]);
     primary().parts.replaceFunctions({ order, tally });
     await each((key) => get("order", key).pay());
@@ -194,11 +194,11 @@ for (const form of ["packed", "cold"] as const) {
     await time.sleep(3 * minuteMs);
     primary().parts.replaceFunctions({ order, audit, tally: cart });
     await time.sleep(1_000);
-    assertIdle("order", "tally");
-    await time.settled(Promise.all([get("order", "a").pay(), get("tally", "a").add()]));
+    assertIdle("order");
+    await time.settled(get("order", "a").pay());
     await time.sleep(dueMs + 1_000);
     assert.equal(await time.settled(get("audit", "all").count()), 1);
-    assert.deepEqual(await each((key) => get("tally", key).count()), [0, 1, 1, 1, 1, 1]);
+    assert.deepEqual(await each((key) => get("tally", key).count()), [0, 0, 0, 0, 0, 0]);
   });
 
   test(`a node that sleeps wakes for the timers of ${form} keys, but not for upkeep`, async () => {
