@@ -515,7 +515,9 @@ export class Connection implements NodeLinksEvents {
     const waits = [this.gate, ...this.dependants].flatMap((one) => one?.close() ?? []);
     if (waits.length === 0) return (this.#closing = this.#end());
     this.#closing = Promise.allSettled(waits).then(() => this.#end());
-    return this.#closing.then(async () => void (await Promise.all(waits)));
+    return this.#closing.then(async () => {
+      await Promise.all(waits);
+    });
   }
 
   #end(): Promise<void> {

@@ -41,7 +41,7 @@ const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) 
 const codeOf = (call: Promise<unknown>): Promise<string> =>
   call.then(
     () => "ok",
-    (error: LatticeError) => error.code,
+    (error: unknown) => (error as LatticeError).code,
   );
 
 for (const fault of ["pause", "crash", "leave"] as const) {

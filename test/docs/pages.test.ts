@@ -162,7 +162,8 @@ const optionTables: readonly (readonly [string, string, () => unknown, readonly 
     [],
   ],
   ["docs/calls.md", "option of `connect`", () => checkConnectOptions({ nodes: [], ...wrong }), []],
-  ["docs/calls.md", "option", () => mergeCallOptions({}, wrong), []],
+  // The page of the HTTP client has `ordered`.
+  ["docs/calls.md", "option", () => mergeCallOptions({}, wrong), ["ordered"]],
   [
     "docs/functions.md",
     "option",

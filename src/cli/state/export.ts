@@ -82,7 +82,7 @@ async function exportToFile(
     ? await PartFile.resume(path)
     : { file: await PartFile.create(path), lastLine: "" };
   const from = lastLine === "" ? {} : await placeBehind(lastLine, cluster);
-  const instant = new Instant(lastLine === "" ? { mayBeginAgain } : { problem: "it was resumed" });
+  const instant = new Instant({ mayBeginAgain, isResumed: lastLine !== "" });
   const record = new EarlierRuns(path);
   const earlier = lastLine === "" ? { hasAllFunctions: true } : await record.read();
   const wanted = wantedOf(functionsOf(invocation), earlier);

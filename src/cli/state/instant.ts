@@ -18,13 +18,10 @@ export class Instant implements Fallback {
   #cut: Cut | undefined;
   #problem: string | undefined;
 
-  /**
-   * @param mayBeginAgain whether the loss of the cut throws `CutLost`
-   * @param problem why there is no instant, if that is known already
-   */
-  constructor({ mayBeginAgain = false, problem }: { mayBeginAgain?: boolean; problem?: string }) {
+  /** @param mayBeginAgain whether the loss of the cut throws `CutLost` */
+  constructor({ mayBeginAgain = false, isResumed = false }) {
     this.#mayBeginAgain = mayBeginAgain;
-    this.#problem = problem;
+    if (isResumed) this.#problem = "it was resumed";
   }
 
   /** Writes out the wanted keys, and returns their number. */

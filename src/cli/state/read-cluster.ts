@@ -95,19 +95,12 @@ async function* readPartition(
   wanted: Wanted,
 ): AsyncGenerator<Buffer> {
   const patience = new Patience(cluster);
-  const { fallback } = wanted;
   let { cut } = wanted;
   let last: Buffer | undefined;
   for (;;) {
     const after = last === undefined ? wanted.after : nameIn(lastLineOf(last));
-    const query = queryOf({ ...wanted, after, cut });
-    const holder = cut?.holders[partition];
     try {
-      const { operator, forwards } = sourceOf(cluster, partition, holder);
-      if (forwards) query.set("forward", holder ?? "");
-      for await (const lines of wholeLines(
-        operator.read(`export/${partition}?${query.toString()}`),
-      )) {
+      for await (const lines of linesOf(cluster, partition, { ...wanted, after, cut })) {
         last = lines;
         patience.renew();
         yield lines;
@@ -115,21 +108,47 @@ async function* readPartition(
       return;
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
-      const isLost = cut !== undefined && error.code === "not_found";
-      if (!isLost && error.retryable && fallback?.hasMissed !== true && !patience.isOver) {
-        await patience.after(error);
-      } else if (fallback === undefined) throw isLost ? new CutLost(error) : error;
-      else if (cut !== undefined && (isLost || error.retryable || error.code === "too_large")) {
-        fallback.cutLost(isLost ? new CutLost(error) : error);
+      if (isWorthRetry(error, patience, wanted)) await patience.after(error);
+      else if (cut === undefined) return await giveUpPartition(cluster, partition, error, wanted);
+      else {
+        giveUpCut(error, wanted);
         cut = undefined;
         patience.renew();
-      } else if (error.retryable) {
-        // This throws if no node answers at all.
-        if (!fallback.hasMissed) await cluster.look();
-        return fallback.missed(partition);
-      } else throw error;
+      }
     }
   }
+}
+
+function linesOf(cluster: Cluster, partition: number, wanted: Wanted): AsyncGenerator<Buffer> {
+  const query = queryOf(wanted);
+  const holder = wanted.cut?.holders[partition];
+  const { operator, forwards } = sourceOf(cluster, partition, holder);
+  if (forwards) query.set("forward", holder ?? "");
+  return wholeLines(operator.read(`export/${partition}?${query.toString()}`));
+}
+
+function isWorthRetry(error: LatticeError, patience: Patience, { fallback }: Wanted): boolean {
+  return error.retryable && !patience.isOver && fallback?.hasMissed !== true;
+}
+
+/** Throws unless the read may go on without its cut. */
+function giveUpCut(error: LatticeError, { fallback }: Wanted): void {
+  const cause = error.code === "not_found" ? new CutLost(error) : error;
+  if (fallback === undefined || !(cause.retryable || cause.code === "too_large")) throw cause;
+  fallback.cutLost(cause);
+}
+
+/** Throws unless the read may go on without a partition. */
+async function giveUpPartition(
+  cluster: Cluster,
+  partition: number,
+  error: LatticeError,
+  { fallback }: Wanted,
+): Promise<void> {
+  if (fallback === undefined || !error.retryable) throw error;
+  // This throws if no node answers at all.
+  if (!fallback.hasMissed) await cluster.look();
+  fallback.missed(partition);
 }
 
 function queryOf({ form, functions, after, cut, unfinished, omissions }: Wanted): URLSearchParams {

@@ -80,10 +80,7 @@ export async function* readPartition(
   partition: PartitionId,
   { functions, after, form, cut, skip, omit }: ReadOptions,
 ): AsyncGenerator<readonly AnyEntry[]> {
-  const source =
-    cut === undefined
-      ? await present(reading, partition, { form, omit })
-      : frozen(reading, partition, cut, { form, omit });
+  const source = await sourceOf(reading, partition, { form, cut, omit });
   // Claim keys are made anew when their holders are written.
   const claimKeys = claimKeyOf("");
   const isWanted = (name: EntityName): boolean =>
@@ -95,6 +92,12 @@ export async function* readPartition(
   const sorting = sortInSteps([...source.names], isWanted);
   for (const name of await withPauses(sorting, () => letOthersRun(reading.platform))) {
     let entity = source.glance(name);
+    if (mustWait(entity, form)) {
+      const isDecided = await prepare(reading, entity!, cut);
+      // The object may have changed meanwhile.
+      entity = source.glance(name);
+      if (isDecided) entity = ifCommitted(entity!);
+    }
     if (entity === undefined) continue;
     if (skip !== undefined && entity.isReserved) {
       // The keys before it go first, since a reader resumes after the last name that it has seen.
@@ -102,9 +105,6 @@ export async function* readPartition(
       skip(name);
       continue;
     }
-    if (form === "values" && (hasIntent(entity) || entity.documentsIfAny !== undefined))
-      entity = await readable(reading, source, entity, cut);
-    if (entity === undefined) continue;
     const entry = source.entryOf(entity);
     if (entry !== undefined) slice.push(entry);
     bytes += entity.byteSize;
@@ -115,33 +115,42 @@ export async function* readPartition(
     await letOthersRun(reading.platform);
   }
   yield slice;
-  // The export of another partition may yet ask for a decision of this one.
-  if (cut !== undefined && form === "images") reading.cuts.release(cut, partition);
+  source.end?.();
 }
 
-/** Returns a key as an export shows it. In a cut, that includes an intent whose root had decided. */
-async function readable(
+function mustWait(entity: Entity | undefined, form: ReadOptions["form"]): boolean {
+  if (entity === undefined || form === "images") return false;
+  return hasIntent(entity) || entity.documentsIfAny !== undefined;
+}
+
+/** Fetches what the export of a key needs. Returns whether it has an intent that counts in the cut `id`. */
+async function prepare(
   { cuts }: Reading,
-  source: Source,
   entity: Entity,
   id: string | undefined,
-): Promise<Entity | undefined> {
+): Promise<boolean> {
   const intent = intentOf(entity);
   // A node that lacks a function's definition may hold its documents without having loaded Yjs.
   if (entity.documentsIfAny !== undefined && loadedYjs() === undefined) await loadYjs();
-  const isDecided =
-    id !== undefined &&
-    intent !== undefined &&
-    (await cuts.isDecided({ id, root: intent.root, attempt: intent.attempt }));
-  // The object may have changed meanwhile.
-  const again = source.glance(entity.name);
-  return again && isDecided ? ifCommitted(again) : again;
+  if (id === undefined || intent === undefined) return false;
+  return cuts.isDecided({ id, root: intent.root, attempt: intent.attempt });
 }
 
 interface Source {
   readonly names: Iterable<EntityName>;
   readonly glance: (name: EntityName) => Entity | undefined;
   readonly entryOf: (entity: Entity) => AnyEntry | undefined;
+  readonly end?: () => void;
+}
+
+function sourceOf(
+  reading: Reading,
+  partition: PartitionId,
+  { cut, ...options }: Pick<ReadOptions, "form" | "cut" | "omit">,
+): Source | Promise<Source> {
+  return cut === undefined
+    ? present(reading, partition, options)
+    : frozen(reading, partition, cut, options);
 }
 
 async function present(
@@ -181,6 +190,10 @@ function frozen(
       form === "values"
         ? exported(entity, then, omit && omitLeft)
         : cutEntryOf(entity, watermark, expiryNow()),
+    end: () => {
+      // The export of another partition may yet ask for a decision of this one.
+      if (form === "images") cuts.release(cut, partition);
+    },
   };
 }
 

@@ -128,12 +128,7 @@ export class OldKeys {
       const wrong = this.#wrongKey(partition, name);
       const known = replica!.awakeEntity(name) ?? replica!.knownSummary(name);
       const expireAt = wrong === undefined ? known?.expireAt : this.#expiryFor(wrong, since);
-      if (isProvisional(expireAt) && expireAt! > since) {
-        const { functionName } = splitEntityName(name);
-        const { count = 0, lastExpireAt = 0 } = counts.get(functionName) ?? {};
-        const more = { count: count + 1, lastExpireAt: Math.max(lastExpireAt, expireAt!) };
-        counts.set(functionName, { functionName, ...more });
-      }
+      if (isProvisional(expireAt) && expireAt! > since) countKey(counts, name, expireAt!);
       if (wrong !== undefined) yield name;
     }
   }
@@ -180,4 +175,11 @@ export class OldKeys {
       );
     });
   }
+}
+
+function countKey(counts: Map<string, OldKeyCount>, name: EntityName, expireAt: number): void {
+  const { functionName } = splitEntityName(name);
+  const { count = 0, lastExpireAt = 0 } = counts.get(functionName) ?? {};
+  const more = { count: count + 1, lastExpireAt: Math.max(lastExpireAt, expireAt) };
+  counts.set(functionName, { functionName, ...more });
 }

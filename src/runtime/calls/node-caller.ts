@@ -245,10 +245,7 @@ export class NodeCaller implements Calls {
     const name = isNumbered
       ? this.#nextName(timeoutMs, isUnconnected)
       : this.#keyed(idempotencyKey, timeoutMs + repeatsForMs);
-    const isOrdered = isProtected && !isStateless && isUnconnected !== true;
-    const ordered = isOrdered
-      ? { caller: this.id, sequence: isNumbered ? name.number : this.#engine.nextNumber() }
-      : undefined;
+    const ordered = isUnconnected === true || isStateless ? undefined : this.#placeOf(name);
     const { addresses } = this.#options;
     const mustConfirm = session?.hasForgotten(addresses.of(functionName, key).partition);
     this.callUntil(options.signal, done, {
@@ -271,6 +268,12 @@ export class NodeCaller implements Calls {
       session,
       take: behalf.wantsJson === true ? JSON.stringify : plainCopy,
     });
+  }
+
+  /** Returns a call's place in this node's order, unless the call is not deduplicated. */
+  #placeOf({ caller, number }: CallName): NodeCallRequest["ordered"] {
+    if (caller === "") return undefined;
+    return { caller: this.id, sequence: number > 0 ? number : this.#engine.nextNumber() };
   }
 
   readonly #deadlineMsOf = (functionName: string): number | undefined =>

@@ -52,7 +52,12 @@ async function started(ids = ["a"]) {
   };
   const leader = () => cluster.running().find(({ parts }) => parts.partitions.isPrimary(0))!;
   const slices = (cut?: string) =>
-    partitionLines(leader(), 0, { functions: undefined, after: "", form: "values", cut });
+    partitionLines(leader(), 0, {
+      functions: undefined,
+      after: "",
+      form: cut === undefined ? "values" : "images",
+      cut,
+    });
   const read = async (cut?: string) => (await time.settled(collect(slices(cut)))).join("").trim();
   return {
     cluster,

@@ -26,7 +26,7 @@ const sessionOf = (options: { ttlMs?: number }) =>
       signOut: (ctx) => ctx.delete(),
     },
     queries: { user: (ctx) => ctx.state.user.value },
-    onExpire: (ctx) => void ctx.send(log, "all").note(),
+    onExpire: (ctx) => ctx.send(log, "all").note(),
   });
 const keys = ["old", "used", "forever", "longer", "gone"];
 

@@ -53,6 +53,8 @@ export async function examineKeys(
     const count = (copy: Entity): void => {
       if (counted.has(keyOf(copy))) return;
       noteStored(copy, plan, next, findings);
+      if (plan.addedTtlMs !== undefined && copy.expireAt === undefined)
+        findings.note("expiring", String(plan.addedTtlMs));
       keyCount += 1;
     };
     for await (const copies of batchesOf(runtime, plan, [partition, after])) {
@@ -116,8 +118,6 @@ function noteStored(
   const { isRemoved, dueVersion = 0, loweredVersion = Infinity, isMigrateChanged } = plan;
   if (isRemoved) findings.note("hidden-function", "");
   for (const field of hiddenFieldsOf(entity, plan)) findings.note("hidden-field", field);
-  if (plan.addedTtlMs !== undefined && entity.expireAt === undefined)
-    findings.note("expiring", String(plan.addedTtlMs));
   // With new code to try, the trial compares what `migrate` has made of the key.
   if (next === undefined) findings.noteTypes(entity, plan.retyped ?? []);
   const version = versionOf(entity);
