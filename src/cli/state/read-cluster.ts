@@ -109,8 +109,10 @@ async function* readPartition(
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       if (isWorthRetry(error, patience, wanted)) await patience.after(error);
-      else if (cut === undefined) return await giveUpPartition(cluster, partition, error, wanted);
-      else {
+      else if (cut === undefined) {
+        await giveUpPartition(cluster, partition, error, wanted);
+        return;
+      } else {
         giveUpCut(error, wanted);
         cut = undefined;
         patience.renew();

@@ -94,8 +94,7 @@ for (const kind of ["import", "restore", "rewind"] as const)
         const handle = leader().get<typeof book>("book", key);
         const age = ageOf(await time.settled(handle.ages()));
         const { id: cut } = await time.settled(leader().backups.takeCut());
-        const form = cut === undefined ? "values" : "images";
-        const wanted = { functions: undefined, after: "", form, cut } as const;
+        const wanted = { functions: undefined, after: "", form: "images", cut } as const;
         const lines = (await time.settled(collect(partitionLines(leader(), 0, wanted)))).join("");
         const line = lines.split("\n").find((one) => one.includes(`"key":"${key}"`))!;
         const { platform } = leader().parts.foundation;
