@@ -538,6 +538,7 @@ export class Entity implements EntityParts {
     | "bytes"
     | "countBelow"
     | "dayRecords"
+    | "hasAbove"
     | "isOver"
     | "knows"
     | "lookup"

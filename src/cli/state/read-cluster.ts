@@ -17,11 +17,22 @@ export interface Wanted {
    */
   readonly partition: number;
   readonly after: string;
-  readonly cut?: Cut;
+  readonly cut?: Cut | undefined;
+  readonly fallback?: Fallback;
   /** If given, partly written keys do not fail the read. This takes out the lines that name them. */
   readonly unfinished?: { filter(lines: Buffer): Buffer };
   /** If given, the nodes say what the lines leave out. This takes those remarks out again. */
   readonly omissions?: { filter(lines: Buffer): Buffer };
+}
+
+/** Lets a read go on where it would otherwise fail. */
+export interface Fallback {
+  /** Whether a partition has been given up, so that the others are not waited for. */
+  readonly hasMissed: boolean;
+  /** Is told that the cut cannot be read. Unless this throws, the partition is then read from its primary. */
+  cutLost(error: LatticeError): void;
+  /** Is told that a partition stays out of reach. Its remaining keys are then left out. */
+  missed(partition: number): void;
 }
 
 export interface Piece {
@@ -84,27 +95,62 @@ async function* readPartition(
   wanted: Wanted,
 ): AsyncGenerator<Buffer> {
   const patience = new Patience(cluster);
+  let { cut } = wanted;
   let last: Buffer | undefined;
   for (;;) {
     const after = last === undefined ? wanted.after : nameIn(lastLineOf(last));
-    const query = queryOf({ ...wanted, after });
-    const holder = wanted.cut?.holders[partition];
     try {
-      const { operator, forwards } = sourceOf(cluster, partition, holder);
-      if (forwards) query.set("forward", holder ?? "");
-      for await (const lines of wholeLines(
-        operator.read(`export/${partition}?${query.toString()}`),
-      )) {
+      for await (const lines of linesOf(cluster, partition, { ...wanted, after, cut })) {
         last = lines;
         patience.renew();
         yield lines;
       }
       return;
     } catch (error) {
-      if (holder !== undefined && isNotFound(error)) throw new CutLost(error);
-      await patience.after(error);
+      if (!(error instanceof LatticeError)) throw error;
+      if (isWorthRetry(error, patience, wanted)) await patience.after(error);
+      else if (cut === undefined) {
+        await giveUpPartition(cluster, partition, error, wanted);
+        return;
+      } else {
+        giveUpCut(error, wanted);
+        cut = undefined;
+        patience.renew();
+      }
     }
   }
+}
+
+function linesOf(cluster: Cluster, partition: number, wanted: Wanted): AsyncGenerator<Buffer> {
+  const query = queryOf(wanted);
+  const holder = wanted.cut?.holders[partition];
+  const { operator, forwards } = sourceOf(cluster, partition, holder);
+  if (forwards) query.set("forward", holder ?? "");
+  return wholeLines(operator.read(`export/${partition}?${query.toString()}`));
+}
+
+function isWorthRetry(error: LatticeError, patience: Patience, { fallback }: Wanted): boolean {
+  return error.retryable && !patience.isOver && fallback?.hasMissed !== true;
+}
+
+/** Throws unless the read may go on without its cut. */
+function giveUpCut(error: LatticeError, { fallback }: Wanted): void {
+  const cause = error.code === "not_found" ? new CutLost(error) : error;
+  if (fallback === undefined || !(cause.retryable || cause.code === "too_large")) throw cause;
+  fallback.cutLost(cause);
+}
+
+/** Throws unless the read may go on without a partition. */
+async function giveUpPartition(
+  cluster: Cluster,
+  partition: number,
+  error: LatticeError,
+  { fallback }: Wanted,
+): Promise<void> {
+  if (fallback === undefined || !error.retryable) throw error;
+  // This throws if no node answers at all.
+  if (!fallback.hasMissed) await cluster.look();
+  fallback.missed(partition);
 }
 
 function queryOf({ form, functions, after, cut, unfinished, omissions }: Wanted): URLSearchParams {
@@ -125,10 +171,6 @@ function sourceOf(cluster: Cluster, partition: number, holder: string | undefine
   const source = cluster.sourceAt(holder);
   if (source !== undefined) return source;
   throw new LatticeError("not_found", `${holder}, which held a part of it, is gone`);
-}
-
-function isNotFound(error: unknown): error is LatticeError {
-  return error instanceof LatticeError && error.code === "not_found";
 }
 
 async function* wholeLines(source: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {

@@ -53,6 +53,8 @@ export async function examineKeys(
     const count = (copy: Entity): void => {
       if (counted.has(keyOf(copy))) return;
       noteStored(copy, plan, next, findings);
+      if (plan.addedTtlMs !== undefined && copy.expireAt === undefined)
+        findings.note("expiring", String(plan.addedTtlMs));
       keyCount += 1;
     };
     for await (const copies of batchesOf(runtime, plan, [partition, after])) {
