@@ -59,18 +59,22 @@ export function diskAgrees(world: World, primary: Node, set: OwnerSet, position:
   );
 }
 
+/** Enough members have it on disk, or in memory if they keep no log. */
+function keepers(world: World, primary: Node, set: OwnerSet, position: number): boolean {
+  const keepsIt = (process: ProcessId) =>
+    keepsLog(world, process)
+      ? syncedBy(world, primary, process) >= position
+      : !isDead(primary, process) && heldBy(primary, process) >= position;
+  return areEnough(world, primary, set, keepsIt);
+}
+
 function memoryAgrees(world: World, primary: Node, set: OwnerSet, position: number): boolean {
   const isHolding = (process: ProcessId) => heldBy(primary, process) >= position;
   const isDeadHere = (process: ProcessId) => isDead(primary, process);
   if (agrees(set, (process) => !isDeadHere(process) && isHolding(process), isDeadHere)) return true;
   if (!isMostlyDead(primary, set)) return false;
   if (world.bounds.rules.heirsInMemory !== true) {
-    // Who keeps no log has it in memory, or never will.
-    const isKept = (process: ProcessId) =>
-      keepsLog(world, process)
-        ? syncedBy(world, primary, process) >= position
-        : !isDeadHere(process) && isHolding(process);
-    return areEnough(world, primary, set, isKept);
+    return keepers(world, primary, set, position);
   }
   const isInherited = (process: ProcessId) => {
     const heir = newestOn(primary, nodeOf(process));
@@ -99,20 +103,20 @@ export function committedPosition(world: World, primary: Node): number {
   return -1;
 }
 
-/** Rule 23. */
-export function isDurable(world: World, primary: Node, position: number): boolean {
+/** Rule 23. A durable answer waits for more than this, so what holds here holds for it too. */
+export function isKept(world: World, primary: Node, position: number): boolean {
   const { rules } = world.bounds;
   if (rules.durableByPrimary === true) return syncedPosition(primary) >= position;
   const { processes } = primary.copy.owners;
   const count = countOf(processes, (process) => syncedBy(world, primary, process) >= position);
-  const floor = rules.durableFloor === true ? majority(primary.table.length) : 0;
-  if (count < Math.max(majority(processes.length), floor)) return false;
+  if (rules.durableFloor === true && count < majority(primary.table.length)) return false;
+  if (!keepers(world, primary, processes, position)) return false;
   if (rules.durableNewSet === true) return true;
   const [, ...replaced] = allSets(primary.copy.owners);
-  return replaced.every((set) => diskAgrees(world, primary, set, position));
+  return replaced.every((set) => keepers(world, primary, set, position));
 }
 
-/** Whether a durable answer can be given at all. */
+/** Whether most owners keep a log, so that what they have kept must survive a power loss. */
 export function mayBeDurable(world: World, { copy }: Node): boolean {
   const { processes } = copy.owners;
   const count = countOf(processes, (process) => keepsLog(world, process));

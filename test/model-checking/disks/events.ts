@@ -141,7 +141,7 @@ const callEvents: Record<string, (world: World, key: string) => boolean> = {
     if (answer === undefined) return false;
     world.answers = world.answers.filter((other) => other !== answer);
     const { outcome, request } = answer;
-    if (outcome === "ok" || outcome === "refused") world.calls[request.call]!.status = outcome;
+    if (outcome === "ok") world.calls[request.call]!.status = outcome;
     return true;
   },
   lose(world, key) {

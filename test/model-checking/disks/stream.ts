@@ -3,7 +3,7 @@ import {
   committedPosition,
   diskAgrees,
   heldBy,
-  isDurable,
+  isKept,
   isMostlyDead,
   mayBeDurable,
   settledPosition,
@@ -88,7 +88,6 @@ export function advance(world: World, primary: Node): void {
   const due = primary.waiting.filter((waiting) => isDue(world, primary, waiting, committed));
   primary.waiting = primary.waiting.filter((waiting) => !due.includes(waiting));
   for (const waiting of due) confirm(world, primary, waiting);
-  if (!mayBeDurable(world, primary)) giveUpDurable(world, primary);
 }
 
 /** Rule 27: sees which replaced owner sets have no say any more. Returns what is committed then. */
@@ -133,12 +132,13 @@ function isDue(world: World, primary: Node, waiting: Waiting, committed: number)
   if (position > committed) return false;
   if (!world.calls[request.call]!.isDurable) return true;
   const isTrusted = isRepetition && world.bounds.rules.hitEarly === true;
-  return isTrusted || isDurable(world, primary, position);
+  return isTrusted || isKept(world, primary, position);
 }
 
 function confirm(world: World, primary: Node, { request, position, commit }: Waiting): void {
   answer(world, request, "ok");
-  if (world.calls[request.call]!.isDurable) world.durable[commit] = true;
+  if (world.calls[request.call]!.isDurable && mayBeDurable(world, primary))
+    world.durable[commit] = true;
   else if (!world.hasLostMuch || isHeldByLiving(world, primary, position)) {
     world.inMemory[commit] = true;
   }
@@ -154,15 +154,6 @@ function isHeldByLiving(world: World, primary: Node, position: number): boolean 
   return countOf(processes, isHolding) >= majority(processes.length);
 }
 
-/** Too few of the owners keep a log now. */
-function giveUpDurable(world: World, primary: Node): void {
-  const isForMemory = ({ request }: Waiting) => !world.calls[request.call]!.isDurable;
-  for (const waiting of primary.waiting) {
-    if (!isForMemory(waiting)) answer(world, waiting.request, "indeterminate");
-  }
-  primary.waiting = primary.waiting.filter(isForMemory);
-}
-
 function answer(world: World, request: Request, outcome: Outcome): void {
   world.answers.push({ request, outcome });
 }
@@ -172,10 +163,6 @@ export function run(world: World, node: Node, request: Request): void {
   const { isDurable: mustSync } = world.calls[request.call]!;
   if (node.role !== "primary") {
     answer(world, request, "unavailable");
-    return;
-  }
-  if (mustSync && !mayBeDurable(world, node)) {
-    answer(world, request, "refused");
     return;
   }
   const { commits, stream, position } = node.copy;

@@ -118,7 +118,7 @@ export interface Waiting {
 }
 
 /** `refused`: too few of the owners keep a log. */
-export type Outcome = "ok" | "indeterminate" | "unavailable" | "refused";
+export type Outcome = "ok" | "indeterminate" | "unavailable";
 
 export interface Answer {
   readonly request: Request;
@@ -166,8 +166,9 @@ export interface Node {
 }
 
 export interface Call {
+  /** Whether its answer waits until it is kept (rule 23). */
   readonly isDurable: boolean;
-  status: "new" | "open" | "ok" | "refused";
+  status: "new" | "open" | "ok";
   attemptCount: number;
 }
 
