@@ -266,13 +266,20 @@ export const verbs: readonly Verb[] = [
       },
       {
         flags: "--data-dir <folder>",
-        says: "persist data in this folder (default: only in memory, and in the bucket if any)",
+        says: "keep the data in this folder (default: one in ./latticework-data, or none with --bucket or --from)",
+      },
+      {
+        flags: "--in-memory",
+        says: "use no data folder: without a bucket, all data is lost when the cluster stops",
       },
       {
         flags: "--bucket <url>",
         says: "save the cluster continuously to s3://bucket/prefix or file:///path, and start from there",
       },
-      { flags: "--bucket-every <time>", says: "how often to save, from 1s to 1h (default: 10s)" },
+      {
+        flags: "--bucket-every <time>",
+        says: "how often to save, from 1s to 1h (default: 10s; a single node without a data folder saves before it answers)",
+      },
       {
         flags: "--bucket-keep <time>",
         says: "how long to keep earlier instants, at least 1m (default: 7d, or a longer time given before)",
@@ -308,7 +315,7 @@ export const verbs: readonly Verb[] = [
         flags: "--insecure",
         says: "serve other machines even without a secret or auth",
       },
-      { flags: "--cold-keys", says: "move idle keys to --data-dir when memory gets scarce" },
+      { flags: "--cold-keys", says: "move idle keys to the data folder when memory gets scarce" },
       { flags: "--expose-errors", says: "send the messages of handler exceptions to callers" },
       {
         flags: "--watchdog <mode>",
@@ -328,7 +335,7 @@ export const verbs: readonly Verb[] = [
       },
       {
         flags: "--idle-exit <time>",
-        says: "exit when unused for this long, such as 5m; for a single node with --data-dir or --bucket",
+        says: "exit when unused for this long, such as 5m; for a single node with a data folder or a bucket",
       },
       {
         flags: "--wake-file <file>",

@@ -2,7 +2,7 @@
  * The options of a function, apart from its state and operations. Options planned for later
  * versions are refused by name, because an option that is ignored fails silently.
  */
-import type { Acks, WhenSplit } from "../model/acks.ts";
+import type { Acks, OwnAcks, WhenSplit } from "../model/acks.ts";
 import { limits } from "../model/limits.ts";
 import { acksRule, whenSplitRule } from "./checks/shared-rules.ts";
 import { boolean, checkOptions, hidden, integer, invalid, milliseconds } from "./checks/options.ts";
@@ -11,20 +11,12 @@ import { timerDelayMsMax } from "./timers.ts";
 /** The options of `defineFunction`, before defaults are applied. */
 export interface FunctionOptions {
   /**
-   * How many copies must hold a change before its call is answered: 1 … 254, or `"all"` owners.
-   * Values below a majority of the owners are raised to a majority, except 1, which answers before
-   * replication. More copies add latency, and reduce availability while an owner is down. With
-   * `"durable"`, a majority must have the change on disk (the node's `dataDir`), so that it
-   * survives a crash of all nodes at once; the same applies to any calls that this call awaits.
-   * @default the `acks` option of the node: a majority of the owners
+   * What a change must reach before its call is answered; see `Acks`. `"majority"` and 1 are faster,
+   * but wait for no disk, so a crash of all nodes can lose the last calls. `"durable"` also applies to
+   * the calls that this call awaits.
+   * @default the `acks` option of the node: a majority of the owners, and their disks if they have any
    */
   readonly acks?: Acks | undefined;
-  /**
-   * Whether a call fails with `unavailable`, without running, if fewer copies are available than
-   * `acks` requires.
-   * @default false: the call runs, and its reply reports the number of copies
-   */
-  readonly strictAcks?: boolean | undefined;
   /**
    * What calls do when a majority of the key's owners is unreachable. With `"refuse"`, they fail
    * with `unavailable`, so that a rule such as "sell each seat once" always holds. With `"serve"`,
@@ -88,8 +80,7 @@ export interface FunctionSettings {
    * How many copies must hold a change before its call is answered; `undefined` uses the node's
    * setting.
    */
-  readonly acks: Acks | undefined;
-  readonly strictAcks: boolean;
+  readonly acks: OwnAcks | undefined;
   readonly whenSplit: WhenSplit;
   readonly autonomous: boolean;
   readonly deadlineMs: number;
@@ -127,7 +118,6 @@ const parts = {
 
 const rules = {
   acks: acksRule,
-  strictAcks: { ...boolean, default: false },
   whenSplit: { ...whenSplitRule, default: "refuse" },
   autonomous: { ...boolean, default: false },
   deadlineMs: { ...milliseconds(limits.deadlineMsMax), default: limits.deadlineMsDefault },
@@ -150,7 +140,6 @@ const rules = {
 /** Options about state, which a function without state does not take. */
 export type StatefulOption =
   | "acks"
-  | "strictAcks"
   | "whenSplit"
   | "autonomous"
   | "watchState"
@@ -169,7 +158,6 @@ const ofState: readonly (StatefulOption | StatefulPart)[] = [
   "eventsKept",
   "eventsKeptMs",
   "acks",
-  "strictAcks",
   "whenSplit",
   "autonomous",
   "watchState",
@@ -199,24 +187,29 @@ export function checkFunctionOptions(options: FunctionOptions): FunctionSettings
  */
 export function checkDefaults(defaults: FunctionDefaults): FunctionOptions {
   const where = "defineFunction.with";
-  checkOptions(where, defaults, { strict: undefined, ...rules }, '{ acks: "durable" }');
+  const known = { strict: undefined, strictAcks: undefined, ...rules };
+  checkOptions(where, defaults, known, '{ acks: "durable" }');
   checkRetired(where, defaults);
   return withoutRetired(defaults);
 }
 
-/** The options that can no longer be turned off, each with advice for code that tries to. */
+/** The options that are gone or can no longer be turned off, each with advice for code that uses them. */
 const retired = {
   strict:
     'every function is strict. Leave it out, and give whenSplit: "serve" to the functions that should serve on both sides of a split',
   watchReads:
     "a watched query always follows all that it has read. Leave it out, and call the query instead of watching it if it runs too often",
+  strictAcks:
+    "a number of copies that cannot be made is always refused. Leave it out, and give acks the number that you need",
 };
 
-function checkRetired(where: string, options: FunctionDefaults): void {
+function checkRetired(where: string, options: object): void {
   for (const [name, advice] of Object.entries(retired)) {
-    const value: unknown = options[name as keyof typeof retired];
-    if (value !== undefined && value !== true)
-      throw invalid(where, `${name} cannot be turned off: ${advice}`);
+    const value = (options as Record<string, unknown>)[name];
+    if (value === undefined) continue;
+    // With "all", even `true` asked for something that only a number asks for now.
+    if (name === "strictAcks") throw invalid(where, `${name} is gone: ${advice}`);
+    if (value !== true) throw invalid(where, `${name} cannot be turned off: ${advice}`);
   }
 }
 

@@ -280,7 +280,11 @@ export async function startNode<F extends Functions>(
     redeliver: (sender, id) => node.redeliver(sender, id),
     discardFailed: (sender, id) => node.discardFailed(sender, id),
     exportState: (functions) => node.exportState(functions),
-    importState: (entry) => node.writeState(entry),
+    importState: async (entry) => {
+      const adoption = await node.writeState(entry);
+      await node.whenSaved();
+      return adoption;
+    },
     reload: (functions) => node.reload(functions),
     leave,
     retire: () => node.retire(),

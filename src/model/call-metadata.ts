@@ -6,7 +6,8 @@
  * All four ways to make a call build their metadata here, so that the compiler makes each handle a
  * new field.
  */
-import type { Acks, OwnReadFrom, ReadFrom, WhenSplit } from "./acks.ts";
+import { stricterAcks, type Acks, type OwnAcks } from "./acks.ts";
+import type { OwnReadFrom, ReadFrom, WhenSplit } from "./acks.ts";
 import type { EntityName } from "./ids.ts";
 import type { HybridTime } from "./time.ts";
 
@@ -37,7 +38,7 @@ export interface CallMetadata {
   /**
    * How many replicas must acknowledge the call's changes; `undefined` uses the function's setting.
    */
-  readonly acks: Acks | undefined;
+  readonly acks: OwnAcks | undefined;
   /** Whether to serve the call without a majority; `undefined` uses the function's setting. */
   readonly whenSplit: WhenSplit | undefined;
   /** Which copies may answer the call, if it is a query. */
@@ -221,12 +222,13 @@ export function metadataOfSend(
  * caller with a principal (an authenticated identity) cannot weaken the function's setting.
  * @param own the function's setting
  */
-export function acksFor(metadata: CallMetadata, own: Acks): Acks {
+export function acksFor(metadata: CallMetadata, own: OwnAcks): OwnAcks {
   const { acks } = metadata;
   if (acks === undefined) return own;
-  if (metadata.principal === "") return acks;
-  if (typeof own === "string") return own;
-  return typeof acks === "string" ? acks : Math.max(acks, own);
+  if (metadata.principal === "" && acks !== "kept") return acks;
+  // Only a larger number demands as many copies as the function's own count does.
+  const countsCopies = own === "all" || (typeof own === "number" && own > 1);
+  return countsCopies && typeof acks === "string" ? own : stricterAcks(acks, own);
 }
 
 /**

@@ -6,8 +6,9 @@ import { parseIsoTime } from "../platform/iso-time.ts";
 
 export interface BucketOptions extends StoreAddress {
   /**
-   * How often the cluster saves what has changed, in milliseconds: 1,000 … 3,600,000.
-   * @default 10,000
+   * How often the cluster saves what has changed, in milliseconds: 1,000 … 3,600,000. Setting it accepts
+   * that a single node without `dataDir` loses that much in a crash.
+   * @default 10,000; but such a node answers each change after the next save, and saves at most once a second
    */
   readonly everyMs?: number | undefined;
   /**
@@ -40,7 +41,8 @@ export interface FromOptions extends StoreAddress {
 }
 
 export interface BucketSettings {
-  readonly bucket: (BucketOptions & { readonly everyMs: number }) | undefined;
+  readonly bucket:
+    (BucketOptions & { readonly everyMs: number; readonly acceptsLoss: boolean }) | undefined;
   /** `at` is in milliseconds since the epoch. */
   readonly from: (StoreAddress & { readonly at: number | undefined }) | undefined;
 }
@@ -89,7 +91,8 @@ export function checkBucketOptions(options: {
 
 function checkBucket(given: BucketOptions): BucketSettings["bucket"] {
   const checked = checkOptions("bucket", given, bucketRules, example);
-  return { ...checked, url: checkStoreUrl(given.url, "bucket (--bucket)") };
+  const url = checkStoreUrl(given.url, "bucket (--bucket)");
+  return { ...checked, url, acceptsLoss: given.everyMs !== undefined };
 }
 
 function checkFrom(given: FromOptions, bucket: StoreAddress | undefined): BucketSettings["from"] {

@@ -126,6 +126,8 @@ export class LatticeNode {
   readonly #gone: Promise<void>;
   #resolveGone!: () => void;
   #isLeaving = false;
+  /** Whether the node has left, and neither another node nor a bucket keeps what its disk lacks. */
+  #needsOwnDisk = false;
   #isStopped = false;
   #failure: LatticeError | undefined;
   #importLog: LogThrottle | undefined;
@@ -445,6 +447,11 @@ export class LatticeNode {
     return bucket.commands;
   }
 
+  /** Resolves when the bucket has all changes so far, if nothing else would keep them. */
+  async whenSaved(): Promise<void> {
+    await this.#parts.feature(bucketFeature)?.whenSaved();
+  }
+
   get #transfer(): Reading & Writing {
     const { partitions, registry, caller, clusterClock, expiryNow, foundation } = this.#parts;
     const { platform } = foundation;
@@ -520,6 +527,7 @@ export class LatticeNode {
     cluster.announceLeft();
     const hasTime = (): boolean => clock.now() < until && !this.#parts.isStopped;
     await Promise.all([this.#pause(farewellMs), partitions.checkpoints.leave(hasTime)]);
+    this.#needsOwnDisk = this.#isLast && settings.bucket === undefined;
     await this.stop();
   }
 
@@ -660,7 +668,16 @@ export class LatticeNode {
     this.#feed.close();
     const finished = this.#parts.hooks.finish.map((finish) => finish());
     await Promise.all([listener.close(), watchesClosed, disk?.close(), ...finished]);
+    if (this.#needsOwnDisk && disk?.failure !== undefined) this.#lostChanges(disk.failure);
     this.#resolveGone();
+  }
+
+  #lostChanges(cause: LatticeError): void {
+    const message =
+      "the node stopped while it could not write, so calls that did not wait for the disk " +
+      `(acks "majority" or 1) may be lost: ${cause.message}`;
+    this.#failure ??= new LatticeError("failed_precondition", message, { cause });
+    this.#parts.foundation.platform.logger.error(message);
   }
 
   /** Resolves when the node has stopped, for whatever reason. */

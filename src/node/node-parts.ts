@@ -17,7 +17,7 @@ import { turnSettingsDefault, type TurnServices } from "../runtime/turns/turn-se
 import { Turns } from "../runtime/turns/turns.ts";
 import { ClusterClock } from "../membership/clock/cluster-clock.ts";
 import { isLive } from "../membership/member.ts";
-import { majority, type Acks } from "../model/acks.ts";
+import type { OwnAcks } from "../model/acks.ts";
 import { nodeOf, processId, type NodeId, type PartitionId, type ProcessId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { hybridTimeToMs } from "../model/time.ts";
@@ -147,7 +147,7 @@ export class NodeParts {
   /** Whether a link to another node has ever been up. */
   wasLinked = false;
   readonly #wiring: Wiring;
-  readonly #acksDefault: Acks;
+  readonly #acksDefault: OwnAcks;
   #recovery: RestartRecovery | undefined;
   #isStarted = false;
   #isStopped = false;
@@ -160,7 +160,7 @@ export class NodeParts {
     this.foundation = foundation;
     this.#wiring = wiring;
     this.self = processId(identity.id, identity.boot);
-    this.#acksDefault = settings.acks ?? majority(settings.replicas);
+    this.#acksDefault = settings.acks ?? "kept";
     this.registry = new Registry(settings.functions, settings.auth === undefined);
     this.addresses = new AddressCache(settings.partitionCount);
     this.scheduler = new Scheduler(platform.timers, this.clusterNow);

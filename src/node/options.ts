@@ -2,6 +2,7 @@
  * The options of `startNode`, checked once. Unknown names are refused, because a misspelt option
  * that is ignored fails silently.
  */
+import { acksNames } from "../definition/checks/shared-rules.ts";
 import { callRules } from "../definition/calling/call-options.ts";
 import { isFunctionDefinition, type Functions } from "../definition/function-definition.ts";
 import {
@@ -77,12 +78,12 @@ export interface NodeOptions<F extends Functions = Functions, Exact extends Exac
   /**
    * How many copies must hold a change before its call is answered, for functions that do not set
    * `acks`.
-   * @default a majority of the owners
+   * @default a majority of the owners, and their disks if they have a `dataDir`
    */
   readonly acks?: Acks | undefined;
   /**
-   * The folder in which this node persists its data. Changes answered with `acks: "durable"`
-   * survive a crash of all nodes at once; other changes survive if they had been written by then.
+   * The folder in which this node persists its data. Calls are answered once their changes are on
+   * disk, so they survive a crash of all nodes at once, unless `acks` is `"majority"` or 1.
    * Each node needs its own folder, which also stores its id.
    * @default none: the cluster lives in memory
    */
@@ -219,7 +220,7 @@ const rules = {
   acks: {
     ...integer(1, replicasMax),
     accepts: (value: unknown): value is Acks =>
-      value === "all" || value === "durable" || integer(1, replicasMax).accepts(value),
+      acksNames.includes(value) || integer(1, replicasMax).accepts(value),
   },
   dataDir: {
     wanted: "the path of a folder",

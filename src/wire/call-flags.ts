@@ -1,5 +1,5 @@
 /** The wire encoding of a call's flags and of its `acks` option. */
-import type { Acks, OwnReadFrom, WhenSplit } from "../model/acks.ts";
+import type { OwnAcks, OwnReadFrom, WhenSplit } from "../model/acks.ts";
 import type { CallMessage } from "./messages.ts";
 
 export const callFlags = {
@@ -24,13 +24,9 @@ export const callFlags = {
   piped: 4096,
 } as const;
 
-/** The byte that encodes `acks: "all"`. */
-const allOwners = 255;
-/**
- * The byte that encodes `acks: "durable"`. It cannot be mistaken for a replica count, because no
- * partition has this many replicas.
- */
-const onDisk = 254;
+/** The bytes that encode the named `acks`. No partition has this many replicas. */
+const acksBytes = { kept: 252, majority: 253, durable: 254, all: 255 } as const;
+const acksNames = ["kept", "majority", "durable", "all"] as const;
 
 export function flagsOf({ metadata, degradedAllowed, retry, piped }: CallMessage): number {
   return (
@@ -67,14 +63,12 @@ export function readFromOf(flags: number): OwnReadFrom {
   return (flags & callFlags.readLinearizable) === 0 ? "primary" : "linearizable";
 }
 
-export function acksByte(acks: Acks | undefined): number {
+export function acksByte(acks: OwnAcks | undefined): number {
   if (acks === undefined) return 0;
-  if (acks === "all") return allOwners;
-  return acks === "durable" ? onDisk : Math.min(acks, onDisk - 1);
+  return typeof acks === "string" ? acksBytes[acks] : Math.min(acks, acksBytes.kept - 1);
 }
 
-export function acksOf(byte: number): Acks | undefined {
+export function acksOf(byte: number): OwnAcks | undefined {
   if (byte === 0) return undefined;
-  if (byte === allOwners) return "all";
-  return byte === onDisk ? "durable" : byte;
+  return byte < acksBytes.kept ? byte : acksNames[byte - acksBytes.kept];
 }

@@ -415,7 +415,7 @@ export interface CatalogueEntry {
   readonly queries: readonly string[];
   readonly whenSplit: "serve" | "refuse";
   /**
-   * How many replicas must acknowledge the function's calls. 255 stands for "all" or "durable".
+   * How many replicas must acknowledge the function's calls. 255 stands for all but numbers.
    * `acks: 1` is sent as 0, which tells callers that the calls need no deduplication.
    */
   readonly acks: number;

@@ -20,7 +20,6 @@ test("a definition is frozen data with its options filled in", () => {
   const definition = defineFunction({ state, handlers, queries: { sum: () => 2 }, acks: "all" });
   assert.deepEqual(definition.settings, {
     acks: "all",
-    strictAcks: false,
     autonomous: false,
     whenSplit: "refuse",
     deadlineMs: 30_000,
@@ -76,7 +75,6 @@ test("only a definition that names no state is without one, and has no options a
   assert.equal(isStateless({ state: {} }), false);
   for (const option of [
     { acks: 2 },
-    { strictAcks: false },
     { whenSplit: "serve" },
     { watchState: false },
     { ttlMs: 5 },
@@ -160,7 +158,7 @@ test("options with unusable values are refused", () => {
     { acks: 1.5 },
     { acks: 255 },
     { acks: "most" },
-    { strictAcks: 1 },
+    { strictAcks: true },
     { watchState: "no" },
     { whenSplit: "maybe" },
     { deadlineMs: 0 },

@@ -3,12 +3,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Acks } from "../../src/model/acks.ts";
 import { EffectBuffer } from "../../src/replication/effect-buffer.ts";
-import { Waiters, type Movement } from "../../src/replication/primary/waiters.ts";
+import { Waiters, type Movement, type Progress } from "../../src/replication/primary/waiters.ts";
+
+const withDisks = { hasDisks: true } as Progress;
 
 function waiting(...acks: readonly Acks[]) {
   const waiters = new Waiters();
   const effects = new EffectBuffer();
-  for (const each of acks) waiters.add(5, { acks: each, token: each, deadlineAt: 2_000 });
+  for (const each of acks)
+    waiters.add(5, { acks: each, token: each, deadlineAt: 2_000 }, withDisks);
   return {
     waiters,
     /** Who is told at this time that the outcome is unknown. */
@@ -22,11 +25,11 @@ function waiting(...acks: readonly Acks[]) {
 }
 
 test("an answer waits on while others before it are sent, and is given up when nothing moves", () => {
-  const { waiters, givenUp } = waiting(2, "durable");
-  assert.deepEqual(givenUp(1_999, { committedAt: 0, durableAt: 0 }), []);
-  assert.deepEqual(givenUp(2_000, { committedAt: 1_500, durableAt: 1_000 }), []);
+  const { waiters, givenUp } = waiting("majority", "durable");
+  assert.deepEqual(givenUp(1_999, { committedAt: 0, keptAt: 0 }), []);
+  assert.deepEqual(givenUp(2_000, { committedAt: 1_500, keptAt: 1_000 }), []);
   assert.equal(waiters.deadlineAt, 3_000);
-  assert.deepEqual(givenUp(3_000, { committedAt: 2_900, durableAt: 1_000 }), ["durable"]);
-  assert.deepEqual(givenUp(4_900, { committedAt: 2_900, durableAt: 1_000 }), [2]);
+  assert.deepEqual(givenUp(3_000, { committedAt: 2_900, keptAt: 1_000 }), ["durable"]);
+  assert.deepEqual(givenUp(4_900, { committedAt: 2_900, keptAt: 1_000 }), ["majority"]);
   assert.equal(waiters.size, 0);
 });

@@ -1,5 +1,5 @@
 /** Keeps entities in one table, as `Store` for turns: what a node does over replication. */
-import type { Acks } from "../../src/model/acks.ts";
+import type { OwnAcks } from "../../src/model/acks.ts";
 import type { EntityName } from "../../src/model/ids.ts";
 import type { LogPosition } from "../../src/model/log-position.ts";
 import { nextHybridTime, type HybridTime } from "../../src/model/time.ts";
@@ -16,8 +16,8 @@ import type { StateCommit } from "../../src/state/commit.ts";
 
 export class MemoryStore implements Store {
   readonly commits: StateCommit[] = [];
-  readonly confirmAcks: Acks[] = [];
-  readonly commitAcks: Acks[] = [];
+  readonly confirmAcks: OwnAcks[] = [];
+  readonly commitAcks: OwnAcks[] = [];
   degraded = false;
   watermark = 0;
   remembersMore = true;
@@ -93,26 +93,31 @@ export class MemoryStore implements Store {
     return position <= this.position;
   }
 
-  commit({ name }: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void {
+  commit({ name }: EntityAddress, commit: StateCommit, acks: OwnAcks, turn: Confirmed): void {
     this.commits.push(commit);
     this.commitAcks.push(acks);
     this.entity(name).apply(commit);
     this.#hold(turn);
   }
 
-  commitAll(_: EntityAddress, commits: readonly StateCommit[], acks: Acks, turn: Confirmed): void {
+  commitAll(
+    _: EntityAddress,
+    commits: readonly StateCommit[],
+    acks: OwnAcks,
+    turn: Confirmed,
+  ): void {
     this.commits.push(...commits);
     this.commitAcks.push(acks);
     for (const commit of commits) this.entity(commit.entity).apply(commit);
     this.#hold(turn);
   }
 
-  confirm(_address: EntityAddress, acks: Acks, turn: Confirmed): void {
+  confirm(_address: EntityAddress, acks: OwnAcks, turn: Confirmed): void {
     this.confirmAcks.push(acks);
     this.#hold(turn);
   }
 
-  confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
+  confirmTerm(address: EntityAddress, acks: OwnAcks, turn: Confirmed): void {
     this.freshCount += 1;
     this.confirm(address, acks, turn);
   }

@@ -22,7 +22,6 @@ import { startNode } from "latticework/node";
 
 const account = defineFunction({
   acks: "all",
-  strictAcks: true,
   whenSplit: "refuse",
   state: { balance: crdt.counter() },
   handlers: {
@@ -66,8 +65,6 @@ export async function options(handle: Handle<typeof account>): Promise<void> {
   await handle.with({ signal: AbortSignal.timeout(5) }).balance();
   // @ts-expect-error how many copies, as a number or all of them
   handle.with({ acks: "2" });
-  // @ts-expect-error strict acks belong to the function
-  handle.with({ strictAcks: true });
   // @ts-expect-error no such way to behave in a split
   handle.with({ whenSplit: "wait" });
   // @ts-expect-error a key is text
@@ -164,16 +161,14 @@ export const others = defineFunction({
 });
 
 // @ts-expect-error acks are a number or "all"
-defineFunction({ handlers: {}, acks: "majority" });
-// @ts-expect-error strict or not
-defineFunction({ handlers: {}, strictAcks: "yes" });
+defineFunction({ handlers: {}, acks: "most" });
 
 export async function ends(): Promise<void> {
   await startNode({ functions, exposeErrors: true, acks: "all" });
   // @ts-expect-error told or not
   await startNode({ functions, exposeErrors: "always" });
   // @ts-expect-error an option of functions
-  await startNode({ functions, strictAcks: true });
+  await startNode({ functions, whenSplit: "serve" });
   await using client = await connect<Functions>({ nodes: [], session: true, protection: false });
   // @ts-expect-error a session or none
   await connect<Functions>({ nodes: [], session: "alice" });

@@ -50,7 +50,6 @@ interface Line {
 declare const lineSchema: StandardSchema<{ sku: string; quantity: string }, Line>;
 
 export const everything = defineFunction({
-  strictAcks: true,
   deadlineMs: 1_000,
   version: 2,
   description: "All kinds and all members of a context.",

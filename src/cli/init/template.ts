@@ -69,6 +69,7 @@ export const typescriptFile = `{
 export const ignoreFile = `node_modules/
 dist/
 /data/
+/latticework-data/
 .env
 `;
 

@@ -118,7 +118,8 @@ export class JobRun {
       await this.#round();
     }
     const missing = Array.from(this.#open, ({ partition }) => partition);
-    const { job, terminal, plan } = this.#options;
+    const { job, terminal, plan, cluster } = this.#options;
+    if (!job.isDryRun && missing.length === 0) await cluster.whenSaved();
     if (job.prefix !== "" && isDefined(plan) && this.#counts.keys + missing.length === 0)
       terminal.comment(
         "No key matches. --prefix takes the start of keys, without * or the function's name.",

@@ -9,24 +9,27 @@ export interface Started {
   readonly id: string;
   readonly address: string;
   readonly cluster: string;
+  /** The node's data folder, if it has one. */
+  readonly dataDir?: string | undefined;
   /** The URL of the node's bucket, if it has one. */
   readonly bucket?: string | undefined;
   /** The time of the instant that the cluster was copied from, while the copy is held. */
   readonly heldAt?: number | undefined;
 }
 
-export function startedOf({ node, address, cluster, bucket, heldAt }: NodeStatus): Started {
-  return { id: node, address, cluster, bucket: bucket?.url, heldAt };
+export function startedOf({ node, address, cluster, disk, bucket, heldAt }: NodeStatus): Started {
+  return { id: node, address, cluster, dataDir: disk?.folder, bucket: bucket?.url, heldAt };
 }
 
 export function announce(terminal: Terminal, started: Started, host: string | undefined): void {
-  const { id, address, cluster, bucket, heldAt } = started;
+  const { id, address, cluster, dataDir, bucket, heldAt } = started;
   terminal.result(
-    { id, address, cluster, bucket, heldAt },
+    { id, address, cluster, dataDir, bucket, heldAt },
     () => `● ${address}  cluster "${cluster}"`,
   );
   const near = isAnywhere(host) ? `ws://127.0.0.1:${new URL(address).port}` : address;
   terminal.comment(`  console  ${consoleAddress(near)}`);
+  terminal.comment(`  data     ${dataDir ?? "in memory"}`);
   if (bucket !== undefined) terminal.comment(`  bucket   ${bucket}`);
   if (heldAt !== undefined) {
     const { what, advice, command } = heldRemark(heldAt);

@@ -22,6 +22,7 @@ export interface NodeFlags {
   readonly replicas?: string | undefined;
   readonly partitions?: string | undefined;
   readonly dataDir?: string | undefined;
+  readonly inMemory?: boolean | undefined;
   readonly coldKeys?: boolean | undefined;
   readonly bucket?: string | undefined;
   readonly bucketEvery?: string | undefined;

@@ -2,17 +2,19 @@
 import type { RunVerb } from "../verb.ts";
 import { abortOnSignals } from "./abort-on-signals.ts";
 import { announce, startedOf } from "./announce.ts";
+import { dataFolderOf } from "./data-folder.ts";
 import type { NodeFlags } from "./node-flags.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
-  const flags = invocation.options as NodeFlags;
+  const given = invocation.options as NodeFlags;
   let isRunning = true;
-  const signal = abortOnSignals(() => isRunning && flags.bucket !== undefined);
+  const signal = abortOnSignals(() => isRunning && given.bucket !== undefined);
   const [file = ""] = invocation.words;
   try {
+    const flags = { ...given, dataDir: await dataFolderOf(given) };
     if (invocation.options["scale"] !== undefined) {
       const { runScaled } = await import("../scale/scale.ts");
-      return await runScaled(invocation, terminal, signal);
+      return await runScaled({ ...invocation, options: flags }, terminal, signal);
     }
     const { runNode } = await import("./run-node.ts");
     await runNode(file, flags, signal, (node) => {

@@ -54,6 +54,12 @@ export class Cluster {
     return nodes.every(({ keys = 0 }) => keys === 0);
   }
 
+  /** Waits for the next save if the cluster is one node with a bucket, which does not wait for each key. */
+  async whenSaved(): Promise<void> {
+    const [{ status, operator }] = this.#reached as [ReachedNode];
+    if (this.#reached.length === 1 && status.bucket !== undefined) await operator.send("saved", "");
+  }
+
   /** Returns the node to read a partition from: its primary, or else a node that forwards to it. */
   sourceOf(partition: number): Source {
     const leader = this.#leaders.get(partition);

@@ -118,6 +118,7 @@ export class LineWriter {
     }
     for (const { line, problem } of this.#blocked.splice(0).flat())
       this.#options.refused(line, problem);
+    await this.#options.cluster.whenSaved();
   }
 
   async #drain(): Promise<void> {

@@ -76,7 +76,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     effect: "if `indeterminate`",
     retried: "yes",
     advice:
-      "No node that can serve the key was reachable, that node runs older code, or the call is quarantined. If the key lacks a majority, or the copies for `strictAcks`, start more nodes.",
+      "No node that can serve the key was reachable, that node runs older code, or the call is quarantined. If the key lacks a majority, or the copies for `acks`, start more nodes. If disks are full, make room.",
   },
   indeterminate: {
     effect: "yes",

@@ -6,11 +6,13 @@ import { integer } from "./options.ts";
 /** The highest numeric `acks`. It is sent as one byte, in which 0 and 255 are reserved. */
 export const acksMax = 254;
 
+export const acksNames: readonly unknown[] = ["durable", "all", "majority"];
+
 /** The validation rule for the `acks` option. */
 export const acksRule = {
-  wanted: `"durable", "all" or an integer 1 … ${acksMax}`,
+  wanted: `"durable", "all", "majority" or an integer 1 … ${acksMax}`,
   accepts: (value: unknown): value is Acks =>
-    value === "all" || value === "durable" || integer(1, acksMax).accepts(value),
+    acksNames.includes(value) || integer(1, acksMax).accepts(value),
   got: shownForNumber,
 };
 

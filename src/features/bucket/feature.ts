@@ -51,6 +51,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
   };
   return {
     commands,
+    whenSaved: async () => member?.answers.whenSaved(),
     asides: buckets?.own && new AsideList(runtime, buckets.own.archive),
     operations: {
       ...ownership?.operations,
@@ -142,7 +143,11 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       ...(fence.heldAt > 0 && { heldAt: founder?.heldDate ?? fence.heldAt }),
     }),
     metrics: () => (member === undefined ? [] : metricsOf(member.status)),
-  } satisfies Hooks & { commands: BucketCommands; asides: AsideList | undefined };
+  } satisfies Hooks & {
+    commands: BucketCommands;
+    whenSaved(): Promise<void>;
+    asides: AsideList | undefined;
+  };
 };
 
 /** The parts that only a node with a bucket of its own has. */

@@ -27,6 +27,8 @@ interface Settings {
 export interface OwnBucket {
   readonly archive: Archive;
   readonly everyMs: number;
+  /** Whether the user has chosen `everyMs`, and so accepts that a crash of the only node loses that much. */
+  readonly acceptsLoss: boolean;
   /** How long past instants are kept, if the node was given that option. */
   readonly keepMs?: number | undefined;
   readonly takeOver?: boolean | undefined;

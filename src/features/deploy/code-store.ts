@@ -7,7 +7,6 @@
  *     {code}7-Xy…/0, /1    the pieces of a bundle
  */
 import { crdt } from "../../definition/kinds.ts";
-import { majority } from "../../model/acks.ts";
 import { entityName, type EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -121,7 +120,7 @@ export class CodeStore {
    * Wraps an operation of the code store as an internal turn, which never runs without a majority.
    */
   #turnOf(run: (draft: CodeDraft, input: never) => unknown, isQuery: boolean): TurnOperation {
-    const { registry, values, store, settings } = this.#runtime;
+    const { registry, values } = this.#runtime;
     const { resolve } = draftOperation(
       registry,
       // Only nodes send these operations, so their input is trusted.
@@ -132,8 +131,7 @@ export class CodeStore {
       runsOn: "turn",
       resolve: (request) => {
         const operation = resolve(request);
-        const acks = store.writesDisks(request.address) ? "durable" : majority(settings.replicas);
-        const own = { ...operation.function.settings, acks } as const;
+        const own = { ...operation.function.settings, acks: "kept" } as const;
         return {
           ...operation,
           function: { ...operation.function, shape: codeShape, settings: own },

@@ -1,5 +1,4 @@
 /** Runs a job's action on one key that this node leads. */
-import { majority } from "../../model/acks.ts";
 import { callBackOff, fullJitterMs } from "../../model/back-off.ts";
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -62,11 +61,11 @@ export async function runTurn(
  * @throws LatticeError `unavailable` if only its nodes or disks were slow, so that the step is repeated
  */
 function failureOf(
-  { turns, store, settings }: Runtime,
+  { turns, partitions }: Runtime,
   error: LatticeError,
-  { address, metadata }: Pick<TurnRequest, "address" | "metadata">,
+  { address }: Pick<TurnRequest, "address">,
 ): KeyOutcome {
-  const lacksDisks = metadata.acks === "durable" && settings.hasDisk && !store.writesDisks(address);
+  const lacksDisks = partitions.replica(address.partition)?.disksFail === true;
   const isSlow =
     error.code === "unavailable"
       ? lacksDisks
@@ -77,13 +76,10 @@ function failureOf(
 }
 
 function metadataOf(runtime: Runtime, job: AdmittedJob, key: string): CallMetadata {
-  const { registry, settings, store, platform, clusterNow } = runtime;
-  const { functionName, principal } = job;
-  // The job does not come back to a key, so its change must survive the primary.
-  const own = registry.has(functionName) ? registry.find(functionName).settings.acks : undefined;
-  const usual = own ?? settings.acksDefault;
-  const acks = typeof usual === "number" ? Math.max(usual, majority(settings.replicas)) : usual;
-  const metadata = { ...plainMetadata, principal, acks, whenSplit: "refuse" } as const;
+  const { store, platform, clusterNow } = runtime;
+  const { principal } = job;
+  // The job does not come back to a key, so its change must survive a crash.
+  const metadata = { ...plainMetadata, principal, acks: "kept", whenSplit: "refuse" } as const;
   if (job.action !== "call") return metadata;
   // Each key has its own idempotency key, because the calls that its handler makes inherit it.
   const caller = idOf([job.id, key]);

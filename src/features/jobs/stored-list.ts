@@ -4,7 +4,6 @@
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
-import { majority } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { jobRememberedMs } from "../../model/job.ts";
@@ -76,11 +75,11 @@ export function numbersOf(part: Uint8Array): number[] {
 }
 
 export function listOperations(runtime: Runtime): Record<string, TurnOperation> {
-  const { registry, values, store, settings } = runtime;
+  const { registry, values } = runtime;
   const write = (draft: Draft, turn: Turn): void => {
-    const { address, input } = turn.request;
+    const { input } = turn.request;
     const { bytes, ...record } = values.decode(input) as unknown as Part;
-    turn.acks = store.writesDisks(address) ? "durable" : majority(settings.replicas);
+    turn.acks = "kept";
     draft.delete();
     const outcome = okOutcome(bytes);
     draft.recordResult({ ...record, path: "", received: 0, settled: 0, digest: 0, outcome });

@@ -7,7 +7,6 @@ import type { TaskError } from "../../definition/task-view.ts";
 import type { TaskEnd } from "../../definition/tasks.ts";
 import { assert } from "../../model/assert.ts";
 import { noBytes } from "../../model/empty.ts";
-import type { Acks } from "../../model/acks.ts";
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
@@ -18,7 +17,6 @@ import { draftOperation, type TurnOperation } from "../../runtime/operations.ts"
 import { isFinal } from "../../runtime/outbox/redelivery.ts";
 import { ageSince, type Age } from "../../runtime/turns/age.ts";
 import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
-import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import type { Trigger } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -232,7 +230,7 @@ export class TaskTurns {
     const { turns, addresses } = this.#runtime;
     return new Promise((resolve, reject) => {
       const address = addresses.ofName(entity);
-      const metadata = this.#metadataOf(principal, this.#acksOf(address));
+      const metadata = this.#metadataOf(principal);
       turns.submitOwn({
         operation,
         input,
@@ -247,24 +245,14 @@ export class TaskTurns {
     });
   }
 
-  /** Reuses the metadata of the last turn if it fits, as it does for nearly every report. */
-  #metadataOf(principal: string, acks: Acks): CallMetadata {
-    if (this.#lastMetadata.principal !== principal || this.#lastMetadata.acks !== acks)
-      this.#lastMetadata = { ...plainMetadata, principal, acks };
-    return this.#lastMetadata;
-  }
-
   /**
-   * Returns the `acks` for task records: at least a majority, and on disk if there are disks. The
-   * record of a step must not be lost once the step has had effects.
+   * Reuses the metadata of the last turn if it fits, as it does for nearly every report. Whatever
+   * `acks` says, the record of a step must not be lost once the step has had effects.
    */
-  #acksOf({ partition, functionName }: EntityAddress): Acks {
-    const { partitions, registry, settings } = this.#runtime;
-    const diskState = partitions.replica(partition)?.diskState;
-    if (diskState === "works" || diskState === "fails") return "durable";
-    const own = registry.has(functionName) ? registry.find(functionName).settings.acks : undefined;
-    const acks = own ?? settings.acksDefault;
-    return acks === 1 || acks === "durable" ? 2 : acks;
+  #metadataOf(principal: string): CallMetadata {
+    if (this.#lastMetadata.principal !== principal || this.#lastMetadata.acks === undefined)
+      this.#lastMetadata = { ...plainMetadata, principal, acks: "kept" };
+    return this.#lastMetadata;
   }
 }
 

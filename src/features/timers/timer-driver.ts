@@ -7,7 +7,6 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerDone, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
-import { majority } from "../../model/acks.ts";
 import { isOfEarlierRun } from "../../model/earlier-runs.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
@@ -214,12 +213,12 @@ export class TimerDriver {
     fail: (error: LatticeError) => void,
     fire: () => void,
   ): void {
-    const { partitions, store, platform, settings, defects } = this.#runtime;
+    const { partitions, store, platform, defects } = this.#runtime;
     const replica = partitions.replica(address.partition);
     if (replica === undefined) return fire();
     const isRecent = replica.confirmedAt >= platform.clock.now() - latelyMs.confirmed;
     if (isRecent && store.leadsSurely!(address, replica.leadership!, latelyMs.heard)) return fire();
-    partitions.confirmTerm(address.partition, majority(settings.replicas), {
+    partitions.confirmTerm(address.partition, "majority", {
       confirmed: ({ type }) => {
         if (type !== "ok" || !defects.run(fire))
           fail(new LatticeError("unavailable", "no majority of the owners is reachable"));

@@ -7,7 +7,7 @@
  * After a conflict, a new attempt takes over the call. A retry that is answered from its call record
  * runs no handler, and goes straight to `decided`.
  */
-import { stricterAcks, type Acks } from "../../model/acks.ts";
+import { stricterAcks, waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import { earlierRunError } from "../../model/earlier-runs.ts";
 import { noop } from "../../model/empty.ts";
@@ -30,7 +30,7 @@ import { earlierRunOf } from "./earlier-runs.ts";
 import { excess, locksLost } from "./failures.ts";
 import { takeHomeKeys, type HomeKeys } from "./home-keys.ts";
 import type { Holder } from "./key-locks.ts";
-import { betweenTurns, isStillLed, openLed, safeAcks } from "./led-keys.ts";
+import { betweenTurns, isStillLed, openLed } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
 import {
   abandonRequest,
@@ -350,7 +350,7 @@ export class Attempt implements RootPart, CallingPart, Holder {
 
   /** What was read must be on disk if the answer promises that the changes are. */
   get #safetyOfReads(): Preparation["validates"] {
-    return this.isRetriedSafely || this.#turn.acks === "durable" ? "on disk" : "in memory";
+    return this.isRetriedSafely || waitsForDisks(this.#turn.acks) ? "on disk" : "in memory";
   }
 
   get isRetriedSafely(): boolean {
@@ -380,8 +380,8 @@ export class Attempt implements RootPart, CallingPart, Holder {
   }
 
   async #validate(): Promise<void> {
-    const isDurable = this.#turn.acks === "durable";
-    await this.#askAll(this.calls.reach.branches, false, isDurable ? "on disk" : "in memory");
+    const isOnDisk = waitsForDisks(this.#turn.acks);
+    await this.#askAll(this.calls.reach.branches, false, isOnDisk ? "on disk" : "in memory");
     // No branch is left that would need to hear of the end.
     this.calls.reach.branches.length = 0;
   }
@@ -411,7 +411,7 @@ export class Attempt implements RootPart, CallingPart, Holder {
     return answers;
   }
 
-  decide(draft: Draft): Acks {
+  decide(draft: Draft): OwnAcks {
     const { runtime } = this.#host;
     const turn = this.#turn;
     const { address } = turn.request;
@@ -422,7 +422,7 @@ export class Attempt implements RootPart, CallingPart, Holder {
     if (this.#written.length > 0) draft.writeLedger(this.ticket.id, this.#written);
     turn.deadlineAt = this.#deadlineAt;
     // One commit is atomic by itself, however few copies it has.
-    const acks = this.isRetriedSafely ? safeAcks(runtime, address) : turn.acks;
+    const acks = this.isRetriedSafely ? "kept" : turn.acks;
     for (const key of this.#calledKeys) key.check(openLed(runtime, key.address));
     if (this.#home !== undefined) return stricterAcks(acks, this.#home.acks);
     if (this.#together === undefined) return acks;
@@ -436,7 +436,7 @@ export class Attempt implements RootPart, CallingPart, Holder {
     return (this.#together ?? this.#home)?.keys ?? [];
   }
 
-  commit(own: readonly StateCommit[], acks: Acks): boolean {
+  commit(own: readonly StateCommit[], acks: OwnAcks): boolean {
     const { runtime, changes } = this.#host;
     const turn = this.#turn;
     const writesNothing = turn.answer!.fromDedupe || turn.operation.isQuery;

@@ -1,5 +1,7 @@
 /** All that one attempt holds on one node. Until it is prepared, the node may drop it at any time. */
-import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
+import { disksFailText } from "../../runtime/turns/turn-failures.ts";
+import { LatticeError } from "../../model/error.ts";
+import { stricterAcks, waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
@@ -9,7 +11,7 @@ import type { StateCommit } from "../../state/commit.ts";
 import { isBelowAny } from "./call-paths.ts";
 import { locksLost } from "./failures.ts";
 import type { Intents } from "./intents.ts";
-import { betweenTurns, confirmedStep, openLed, safeAcks } from "./led-keys.ts";
+import { betweenTurns, confirmedStep, openLed } from "./led-keys.ts";
 import { LockedKey, type LockHost, type LockOwner } from "./locked-key.ts";
 import {
   reportRequest,
@@ -40,7 +42,7 @@ export class Branch implements LockOwner {
   /** The size of the commits, including those that were undone. */
   bytes = 0;
   /** The strictest `acks` of the functions that have committed. */
-  acks: Acks = 1;
+  acks: OwnAcks = 1;
   /** How many sweeps have found the branch. */
   sweepCount = 0;
   isDropped = false;
@@ -78,7 +80,7 @@ export class Branch implements LockOwner {
     return key;
   }
 
-  count({ delta }: StateCommit, acks: Acks): void {
+  count({ delta }: StateCommit, acks: OwnAcks): void {
     this.bytes += delta.length;
     this.acks = stricterAcks(this.acks, acks);
   }
@@ -170,7 +172,7 @@ export class Branch implements LockOwner {
     assert(isStored, "T4: read locks end only after the intents are safe");
     const seen = inSession ? positionsOf(this.#host.runtime, keys) : [];
     // An intent on disk must not outlast what its transaction has read.
-    const isOnDisk = validates === "on disk" || written.length > 0 || this.acks === "durable";
+    const isOnDisk = validates === "on disk" || written.length > 0 || waitsForDisks(this.acks);
     if (validates !== "no" && keys.length > written.length) await this.#validate(isOnDisk);
     else if (keys.length === 0) betweenTurns(this.#host.runtime, () => this.drop());
     const names = written.map(({ address }) => address.name);
@@ -183,6 +185,9 @@ export class Branch implements LockOwner {
     return confirmedStep(runtime, key.address, (open, waiter) => {
       if (this.isDropped) throw locksLost();
       key.check(open);
+      // An intent that cannot be kept would only block its key.
+      if (open.disksFail === true)
+        throw new LatticeError("unavailable", `${key.address.name}: ${disksFailText}`);
       this.keys.delete(key.address.name);
       if (this.keys.size === 0) this.drop();
       intents.store(key, this.rank, open, waiter);
@@ -192,14 +197,16 @@ export class Branch implements LockOwner {
   /** Has a majority confirm the term of each lock, and with it the state that was read under it. */
   async #validate(isOnDisk: boolean): Promise<void> {
     const { runtime } = this.#host;
-    const { store, settings } = runtime;
+    const { store } = runtime;
     if (this.isDropped) throw locksLost();
-    const byTerm = new Map([...this.keys.values()].map((key) => [key.leadership, key.address]));
+    const keys = [...this.keys.values()];
+    const byTerm = new Map(keys.map((key) => [key.leadership, key.address]));
+    const unkept = isOnDisk ? keys.filter(({ address }) => !store.isKept!(address)) : [];
+    const awaitsDisks = new Set(unkept.map(({ leadership }) => leadership));
     const confirmations = [...byTerm].map(([leadership, address]) =>
       confirmedStep(runtime, address, (open, waiter) => {
         if (open.leadership !== leadership) throw locksLost();
-        const acks = isOnDisk ? safeAcks(runtime, address) : majority(settings.replicas);
-        store.confirmTerm(address, acks, waiter);
+        store.confirmTerm(address, awaitsDisks.has(leadership) ? "kept" : "majority", waiter);
       }),
     );
     betweenTurns(runtime, () => this.drop());

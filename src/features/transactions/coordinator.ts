@@ -14,7 +14,7 @@ import { Attempt, type Coordination } from "./attempt.ts";
 import type { Branches } from "./branches.ts";
 import type { Decisions } from "./decisions.ts";
 import { StandIns } from "./joined-keys.ts";
-import { confirmedStep, isStillLed, safeAcks } from "./led-keys.ts";
+import { confirmedStep, isStillLed } from "./led-keys.ts";
 import { attemptIdOf } from "./messages.ts";
 import { MissedDeadlines } from "./missed-deadlines.ts";
 import { openChangesFeature, type OpenChanges } from "./open-changes.ts";
@@ -135,7 +135,7 @@ export class Coordinator implements Transactor, Coordination {
     let isDecided!: boolean;
     await confirmedStep(runtime, root, ({ entity }, waiter) => {
       isDecided = decisionsOf(entity).has(attempt);
-      runtime.store.confirmTerm(root, safeAcks(runtime, root), waiter);
+      runtime.store.confirmTerm(root, "kept", waiter);
     });
     assert(
       this.running.get(attempt) === undefined,

@@ -8,7 +8,7 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Draft } from "../../state/draft.ts";
 import { decisionsOf } from "../../state/envelope/ledger.ts";
 import type { Intents } from "./intents.ts";
-import { askKey, betweenTurns, confirmedStep, safeAcks } from "./led-keys.ts";
+import { askKey, betweenTurns, confirmedStep } from "./led-keys.ts";
 import { applyOperation } from "./messages.ts";
 
 /** How many keys of one decision are told at once. */
@@ -85,7 +85,7 @@ export class Decisions implements Chore {
     let decisions!: ReturnType<typeof decisionsOf>;
     await confirmedStep(runtime, root, ({ entity }, waiter) => {
       decisions = decisionsOf(entity);
-      runtime.store.confirm(root, safeAcks(runtime, root), waiter);
+      runtime.store.confirm(root, "kept", waiter);
     });
     await Promise.all([...decisions].map(([attempt, keys]) => this.deliver(root, attempt, keys)));
   }

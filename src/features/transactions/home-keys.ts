@@ -2,7 +2,7 @@
  * The called keys in the root's partition, when other keys need intents. They stay locked until the
  * root decides, and commit in the position of its decision, which also confirms what they have read.
  */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { Branch } from "./branch.ts";
 import type { LockedKey } from "./locked-key.ts";
@@ -10,7 +10,7 @@ import type { LockedKey } from "./locked-key.ts";
 export interface HomeKeys {
   readonly keys: readonly LockedKey[];
   /** The strictest `acks` of their branch. */
-  readonly acks: Acks;
+  readonly acks: OwnAcks;
   /** The keys and bytes that count toward the transaction's limits, and that no branch will report. */
   readonly keyCount: number;
   readonly bytes: number;

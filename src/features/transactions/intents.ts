@@ -21,7 +21,7 @@ import {
 } from "../../state/envelope/ledger.ts";
 import { commitsOfIntent } from "../../state/intent-commits.ts";
 import type { KeyLocks } from "./key-locks.ts";
-import { askKey, confirmedStep, isStillLed, safeAcks } from "./led-keys.ts";
+import { askKey, confirmedStep, isStillLed } from "./led-keys.ts";
 import { LockedKey } from "./locked-key.ts";
 import { outcomeOperation, type Ticket } from "./messages.ts";
 
@@ -106,7 +106,7 @@ export class Intents {
       const held = this.find(address, open);
       // A deposed primary may never have seen the intent.
       if (held?.intent.attempt !== attempt)
-        return runtime.store.confirmTerm(address, safeAcks(runtime, address), waiter);
+        return runtime.store.confirmTerm(address, "kept", waiter);
       if (outcome === "apply") applied = held.key;
       else this.discardedCount += 1;
       const commits = outcome === "apply" ? commitsOfIntent(open, held.intent) : [];
@@ -174,8 +174,7 @@ export class Intents {
 
   #commit(address: EntityAddress, commits: readonly StateCommit[], waiter: Confirmed): void {
     const { store } = this.#runtime;
-    const acks = safeAcks(this.#runtime, address);
-    if (commits.length === 1) store.commit(address, commits[0]!, acks, waiter);
-    else store.commitAll(address, commits, acks, waiter);
+    if (commits.length === 1) store.commit(address, commits[0]!, "kept", waiter);
+    else store.commitAll(address, commits, "kept", waiter);
   }
 }

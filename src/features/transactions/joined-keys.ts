@@ -4,7 +4,7 @@
  * Each other entity gets a stand-in: a turn that has a draft and passes through the hooks, but runs no
  * handler. A synchronous handler that finds those entities free needs no locks. Any other becomes a root.
  */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import { noBytes } from "../../model/empty.ts";
 import { observeErrors, type LatticeError } from "../../model/error.ts";
@@ -89,7 +89,7 @@ export class StandIns implements JoinedKeys {
     return all;
   }
 
-  commit(turn: Turn, commits: readonly StateCommit[], acks: Acks): void {
+  commit(turn: Turn, commits: readonly StateCommit[], acks: OwnAcks): void {
     if (turn.part === undefined) this.#changes.committing(commits);
     this.#storeOf(turn).commitAll(turn.request.address, commits, acks, turn);
     for (const standIn of turn.joined!)

@@ -1,5 +1,4 @@
 /** Reads and commits the keys that this node leads, outside any turn. */
-import { majority, type Acks } from "../../model/acks.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -24,11 +23,6 @@ export function isStillLed(
   leadership: object,
 ): boolean {
   return runtime.partitions.replica(partition)?.leadership === leadership;
-}
-
-/** What must hold a change before another partition acts on it: a majority, on disk if possible. */
-export function safeAcks({ store, settings }: Runtime, address: EntityAddress): Acks {
-  return store.writesDisks(address) ? "durable" : majority(settings.replicas);
 }
 
 /** Does some work when no turn is running and no backup has paused them, possibly at once. */

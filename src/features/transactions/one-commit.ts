@@ -1,5 +1,5 @@
 /** Commits a transaction without intents, where one write is atomic anyway. */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import { noop } from "../../model/empty.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Confirmed } from "../../runtime/turns/ports.ts";
@@ -29,7 +29,7 @@ export function commitAtOnce(
   runtime: Runtime,
   root: Turn,
   keys: readonly LockedKey[],
-  { own, acks }: { readonly own: readonly StateCommit[]; readonly acks: Acks },
+  { own, acks }: { readonly own: readonly StateCommit[]; readonly acks: OwnAcks },
 ): boolean {
   const { store, disk } = runtime;
   const { address, metadata } = root.request;
@@ -41,7 +41,7 @@ export function commitAtOnce(
   }
   const commitEach = (): void => {
     for (const key of written)
-      for (const commit of key.commits) store.commit(key.address, commit, 1, nobody);
+      for (const commit of key.commits) store.commit(key.address, commit, acks, nobody);
     if (metadata.inSession) root.noteSeen(positionsOf(runtime, keys));
     // The log has one order, so it is enough to wait for the last commit.
     if (own[0] === undefined) store.confirm(written.at(-1)!.address, acks, root);

@@ -17,7 +17,7 @@ import type { Branch } from "./branch.ts";
 import { mayCross } from "./call-paths.ts";
 import { errorOfEarlierRun } from "./earlier-runs.ts";
 import { excess, locksLost, usedBothWays } from "./failures.ts";
-import { betweenTurns, safeAcks } from "./led-keys.ts";
+import { betweenTurns } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
 import {
   abandonRequest,
@@ -208,14 +208,11 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
       this.callsPath += "0.";
     }
     [this.#turn, this.#calls] = [turn, calls];
-    const { acks, strictAcks } = turn.operation.function.settings;
+    const { acks } = turn.operation.function.settings;
     // The root's call decides how many copies are needed, unless this function asks for more.
-    if (acks === undefined && !strictAcks && turn.acks !== "durable") turn.acks = 1;
+    if (acks === undefined && turn.acks !== "durable") turn.acks = 1;
     if (calls.isWrapped && this.#branch !== undefined)
-      this.#branch.acks = stricterAcks(
-        this.#branch.acks,
-        safeAcks(this.#services.runtime, this.#address),
-      );
+      this.#branch.acks = stricterAcks(this.#branch.acks, "kept");
     return this;
   }
 

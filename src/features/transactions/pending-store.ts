@@ -1,5 +1,5 @@
 /** The store of calls within transactions. They see their attempt's commits, and nobody else does. */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Confirmation, Confirmed, Store } from "../../runtime/turns/ports.ts";
@@ -15,7 +15,7 @@ const atOnce: Confirmation = { type: "ok", copies: 1, synced: false, degraded: f
 export function pendingStore(runtime: Runtime): Store {
   const { store, turns } = runtime;
   const keyOf = (name: string) => turns.queues.get(name)?.exclusiveLock as LockedKey | undefined;
-  const keep = (commits: readonly StateCommit[], acks: Acks, turn: Confirmed): void => {
+  const keep = (commits: readonly StateCommit[], acks: OwnAcks, turn: Confirmed): void => {
     for (const commit of commits) {
       const key = keyOf(commit.entity)!;
       key.add(commit);

@@ -1,5 +1,4 @@
 /** Runs the `onExpire` that a call within a transaction has found due, as a transaction of its own. */
-import { majority } from "../../model/acks.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
@@ -13,11 +12,11 @@ export async function runPrelude(
   address: EntityAddress,
   { call, failure }: Prelude,
 ): Promise<LatticeError | undefined> {
-  const { store, settings, turns } = runtime;
+  const { store, turns } = runtime;
   try {
     // A primary that has been replaced may not know that the key was renewed.
     await confirmedStep(runtime, address, (_, waiter) =>
-      store.confirmTerm(address, majority(settings.replicas), waiter),
+      store.confirmTerm(address, "majority", waiter),
     );
   } catch (error) {
     return error as LatticeError;

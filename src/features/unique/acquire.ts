@@ -20,7 +20,7 @@ import { splitEntityName } from "../../model/ids.ts";
  */
 export async function acquire(turn: Turn, runtime: Runtime, claims: Claims): Promise<void> {
   try {
-    awaitMajority(turn, runtime);
+    awaitMajority(turn);
     await Promise.all(Object.entries(claims).map(([id, [name]]) => win(turn, runtime, id, name)));
   } catch (error) {
     // Only the end of the turn breaks a deadlock, so a handler must not get past this error.

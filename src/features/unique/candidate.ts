@@ -29,7 +29,7 @@ export function candidateOperations(
       awaitsOnExpire: entity.lapsedAt === 0 && operation.function.operations.has(expireOperation),
     });
   const check = (draft: Draft, turn: Turn): Standing => {
-    awaitDisks(turn, runtime);
+    awaitDisks(turn);
     return peek(draft, turn);
   };
   const contest = (draft: Draft, turn: Turn): Standing => {
@@ -63,7 +63,7 @@ async function checkLocked(turn: Turn, runtime: Runtime): Promise<Standing> {
   const id = runtime.values.decode(input) as string;
   const isPending = isChangedUnderLock(runtime, turn.name, id);
   if (isPending || id in claimsIn(runtime.store.open(address)!.entity)) return "held";
-  awaitDisks(turn, runtime);
+  awaitDisks(turn);
   const { type } = await new Promise<Confirmation>((confirmed) =>
     runtime.store.confirmTerm(address, turn.acks, { confirmed }),
   );
@@ -82,13 +82,13 @@ function isChangedUnderLock({ turns }: Runtime, name: EntityName, id: string): b
  * Has the claim keys reviewed whose values a turn frees, by whatever means.
  * @throws LatticeError `unavailable` without a majority
  */
-export function reportFreed(turn: Turn, runtime: Runtime): void {
+export function reportFreed(turn: Turn): void {
   const draft = turn.draft!;
   if (!hasClaims(draft.entity)) return;
   for (const key of Object.keys(claimsIn(draft.entity))) {
     if (draft.claims.has(key)) continue;
     if (draft.isFork) throw needsMajority(turn);
-    awaitMajority(turn, runtime);
+    awaitMajority(turn);
     const call = { functionName: claimFunction, key, operation: freedOperation, input: noBytes };
     draft.send(call, relayRoom);
   }

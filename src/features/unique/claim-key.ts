@@ -93,7 +93,7 @@ function operationOf(
     runtime.registry,
     (draft, turn) => {
       const { input, address } = turn.request;
-      if (!turn.operation.isQuery) awaitDisks(turn, runtime);
+      if (!turn.operation.isQuery) awaitDisks(turn);
       const decoded = input.length === 0 ? null : runtime.values.decode(input);
       return step(draft as unknown as ClaimDraft, decoded as never, address.key);
     },

@@ -44,6 +44,6 @@ export const uniqueFeature: Feature = (runtime) => {
       ...candidateOperations(runtime, (key, id) => running.get(key)?.includes(id) === true),
       [holderOperation]: lookupOperation(runtime),
     },
-    beforeCommit: (turn) => reportFreed(turn, runtime),
+    beforeCommit: reportFreed,
   };
 };

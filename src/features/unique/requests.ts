@@ -1,5 +1,5 @@
 /** The calls to claim keys and to their candidates. All are safe to repeat, so none is recorded. */
-import { majority, stricterAcks } from "../../model/acks.ts";
+import { stricterAcks } from "../../model/acks.ts";
 import { plainMetadataWith, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
@@ -72,13 +72,13 @@ export function request<N extends keyof Requests>(
 }
 
 /** Makes a turn's answer wait for a majority, whatever `acks` says. */
-export function awaitMajority(turn: Turn, { settings }: Runtime): void {
-  turn.acks = stricterAcks(turn.acks, majority(settings.replicas));
+export function awaitMajority(turn: Turn): void {
+  turn.acks = stricterAcks(turn.acks, "majority");
 }
 
 /** Like `awaitMajority`, on disk where there are disks, because another partition acts on the answer. */
-export function awaitDisks(turn: Turn, { settings, store }: Runtime): void {
-  turn.acks = store.writesDisks(turn.request.address) ? "durable" : majority(settings.replicas);
+export function awaitDisks(turn: Turn): void {
+  turn.acks = "kept";
 }
 
 export function contended(): LatticeError {

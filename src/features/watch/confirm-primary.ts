@@ -10,8 +10,10 @@ import type { Runtime } from "../../runtime/feature.ts";
 export function confirmPrimary({ partitions }: Runtime, partition: PartitionId): Promise<boolean> {
   return new Promise((resolve) => {
     if (!partitions.isPrimary(partition)) resolve(false);
-    // Any number of copies up to a majority counts as a majority.
-    else partitions.confirmTerm(partition, 2, { confirmed: ({ type }) => resolve(type === "ok") });
+    else
+      partitions.confirmTerm(partition, "majority", {
+        confirmed: ({ type }) => resolve(type === "ok"),
+      });
   });
 }
 

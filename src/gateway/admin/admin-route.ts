@@ -31,6 +31,7 @@
  *   GET  /admin/past/cart/alice?at=TIME      a key as the bucket has it (`bucket-route.ts`)
  *   GET  /admin/last-change/cart/alice       when the key last changed in the bucket
  *   POST /admin/rewind/cart/alice?to=TIME    gives the key that state again
+ *   POST /admin/saved                 waits until imports, restores and jobs are as safe as calls
  *   POST /admin/resume                lets a held copy run its timers, tasks and sends
  */
 import { quote } from "../../definition/checks/known-names.ts";
@@ -161,7 +162,16 @@ const orders: Readonly<Record<string, Page>> = {
   },
   cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
   restore: (node, request) => slowJson(node, restoreLines(node, request)),
-  rewind: async (node, request) => json(await rewind(node, request)),
+  rewind: async (node, request) => {
+    const rewound = await rewind(node, request);
+    await node.whenSaved();
+    return json(rewound);
+  },
+  saved: (node) =>
+    slowJson(
+      node,
+      node.whenSaved().then(() => ({})),
+    ),
   resume: async (node) => json({ wasHeld: await node.bucket.resume() }),
   deploy: async (node, request) => json(await deploy(node, request)),
   "check-deploy": async (node, request) => progress(await checkDeploy(node, request)),

@@ -107,8 +107,6 @@ export class OwnDisk {
   readonly #asked: { readonly mark: number; readonly at: StreamPosition }[] = [];
   /** The latest stream position that is known to be on this process's disk. */
   holds: StreamPosition | undefined;
-  /** The latest stream position for which a confirmation from the disk was requested. */
-  awaited: StreamPosition | undefined;
 
   constructor(journal: Journal | undefined) {
     this.#journal = journal;
@@ -120,7 +118,6 @@ export class OwnDisk {
    */
   ask(at: StreamPosition): void {
     if (this.#journal === undefined) return;
-    this.awaited = at;
     if (this.#asked.length === askedMax) this.#asked.pop();
     this.#asked.push({ mark: this.#journal.mark(), at });
   }

@@ -4,7 +4,7 @@
  * replaced. This keeps the path from a key to its state short. With ten thousand keys in a thousand
  * partitions, memory access is most of the cost of a call.
  */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import type { WriterId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
 import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
@@ -16,11 +16,12 @@ export interface Service<E> {
   readonly isFull: boolean;
   readonly writer: WriterId;
   readonly usedUp: number;
-  readonly livingCount: number;
+  readonly reachableCount: number;
+  readonly disksFail: boolean;
   readonly watermark: number;
   readonly durable: number;
   isDurable(touched: Touched): boolean;
-  copiesForRead(touched: Touched, acks: Acks): number;
+  copiesForRead(touched: Touched, acks: OwnAcks): number;
   commitAlone(slot: Slot<E>, commit: Commit): void;
 }
 
@@ -125,7 +126,10 @@ export class Slot<E> {
     return this.#leadership === undefined;
   }
   get copiesMax(): number {
-    return this.leadership.livingCount;
+    return this.leadership.reachableCount;
+  }
+  get disksFail(): boolean {
+    return this.leadership.disksFail;
   }
   /**
    * Deduplicated calls that expire before this cluster time are refused as late, because their
@@ -140,7 +144,7 @@ export class Slot<E> {
   }
 
   /**
-   * Whether calls to this entity can be answered without waiting for replicas or disks. This holds
+   * Whether calls to this entity can be answered without waiting for replicas. This holds
    * if this process is the only owner, everything is committed, and no log position has been
    * confirmed as durable.
    */
@@ -154,7 +158,7 @@ export class Slot<E> {
   }
 
   /** The number of copies that hold the entity, or 0 if the answer to a read must wait for more. */
-  copiesForRead(acks: Acks): number {
+  copiesForRead(acks: OwnAcks): number {
     return this.isServed ? this.leadership.copiesForRead(this, acks) : 0;
   }
 

@@ -3,7 +3,7 @@
  * term: its followers, their progress, and the answers that wait for them. Each term gets a new
  * object, so comparing objects tells whether a term still lasts.
  */
-import { majority, type Acks } from "../../model/acks.ts";
+import { majority, waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import type { EntityName, ProcessId, WriterId } from "../../model/ids.ts";
 import { noEffects } from "../../model/effect-list.ts";
 import { sameTerm, type Term } from "../../model/term.ts";
@@ -27,6 +27,7 @@ import {
   agrees,
   disksAgree,
   disksDecide,
+  diskFails,
   everyOwner,
   hasDisks,
   hasMajority,
@@ -141,7 +142,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   stuckSince = Infinity;
   /** When the committed position last advanced. */
   committedAt = -Infinity;
-  durableAt = -Infinity;
+  keptAt = -Infinity;
   /**
    * A time after which a majority has shown that no higher term exists. It is when a position that is
    * committed now was appended: an acknowledgment may be read long after it was given.
@@ -170,6 +171,13 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * decreases, and may lag, as disks report only on request.
    */
   durable = 0;
+  #kept = 0;
+  /** The last position that the owners report when it is on disk. They do so for a snapshot unasked. */
+  #askedPosition = 0;
+  /** Whether all owners are alive and have disks, and no replaced set counts. What is kept is then durable. */
+  #isPlain = false;
+  /** Whether anything but a disk's report may have raised what is kept. */
+  #mustRecount = false;
   /**
    * Whether the owner set includes proven dead members (rule 26), so that the live ones alone may
    * not be a majority.
@@ -199,13 +207,26 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#sliceKeys = options.sliceKeys;
     this.tips = new Tips(entities, copy);
     this.#beganInMemory = leadsFromMemory(copy.owners, this.term.process, peers);
-    if (this.#beganInMemory) disk.ask(copy.at);
+    // Such a term begins with what this node has read from its own disk.
+    if (this.#beganInMemory) this.#kept = 1;
+    // Queries need to know that the snapshot is kept, even after the disk has filled up.
+    disk.ask(copy.at);
   }
 
   /** The number of owners that are not proven dead. */
   livingCount = 1;
   /** Whether a majority of the owners has disks, and whether those work. */
   diskState: DiskState = "none";
+  /** Whether any owner has a disk, in the newest set or in one that still counts. */
+  hasDisks = false;
+  /** Whether so many disks fail that no further change can be kept. */
+  disksFail = false;
+  /** The number of owners that could take a change now, including the primary. */
+  reachableCount = 1;
+  /** All positions below this number are known to be kept (rule 23), if they are committed. */
+  get kept(): number {
+    return this.hasDisks ? this.#kept : Infinity;
+  }
   get committed(): number {
     return this.#copy.committed;
   }
@@ -270,12 +291,17 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return (sameTerm(touchedIn, this.term) ? touchedAt : 0) < this.durable;
   }
 
+  /** Whether the entity's latest change waits for no disk any more. */
+  isKept({ touchedIn, touchedAt }: Touched): boolean {
+    return !this.hasDisks || (sameTerm(touchedIn, this.term) ? touchedAt : 0) < this.#kept;
+  }
+
   /**
    * The number of copies that confirm a read of an entity without any wait (rules 5 and 23), or 0.
    * The whole log must be committed, because a log that is stuck is the first sign of a deposed primary.
    */
-  copiesForRead(touched: Touched, acks: Acks): number {
-    if (acks === "durable" && !this.isDurable(touched)) return 0;
+  copiesForRead(touched: Touched, acks: OwnAcks): number {
+    if (!this.isKept(touched) && waitsForDisks(acks)) return 0;
     if (this.canCommitLocally) return 1;
     const copies = this.isCommitted ? this.copiesAt(this.#copy.position) : 0;
     return copies < copiesWanted(acks, this.livingCount) ? 0 : copies;
@@ -333,10 +359,28 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const dead = processes.filter((process) => this.#peers.provenDead(process)).length;
     this.livingCount = processes.length - dead;
     this.#hasDeadSeats = dead > 0;
-    this.diskState = this.#findDiskState();
+    this.reachableCount =
+      1 + this.#ownerLinks.filter(({ process }) => this.#peers.reachable(process)).length;
+    this.#alignDisks(owners);
     const needed = previous.some((set) => set.hasDisks) || disksDecide(processes, this.#peers);
     if (needed && !this.#needsDisks) this.#disk.ask(this.#copy.at);
     this.#needsDisks = needed;
+  }
+
+  #alignDisks({ processes, previous }: Owners): void {
+    const peers = this.#peers;
+    const mayKeep = (owner: ProcessId): boolean => {
+      const voice = voiceOf(owner, peers);
+      return voice === undefined || !diskFails(voice, peers);
+    };
+    this.diskState = this.#findDiskState();
+    this.hasDisks = hasDisks(processes, peers) || previous.some((set) => set.hasDisks);
+    this.disksFail = this.hasDisks && !disksAgree(processes, mayKeep, peers);
+    this.#isPlain =
+      previous.length === 0 &&
+      !this.#hasDeadSeats &&
+      processes.every((process) => peers.keepsDisk(process));
+    this.#mustRecount = this.hasDisks;
   }
 
   #linkOwners(owners: Owners): void {
@@ -391,7 +435,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     if (this.isAlone && this.isCommitted) {
       this.tips.unite(commit.entity);
       this.#copy.appendCommitted(commit);
-      if (awaited !== "memory") this.#disk.ask(this.#copy.at);
+      if (awaited !== "memory") this.#askDisk();
       this.#effects.emit({ type: "committed", entities: [commit.entity] });
       return;
     }
@@ -415,7 +459,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const entities: EntityName[] = [];
     copy.append(commit);
     copy.advance(copy.position + 1, entities);
-    if (awaited !== "memory") this.#disk.ask(copy.at);
+    if (awaited !== "memory") this.#askDisk();
     this.#effects.emit({ type: "committed", entities });
   }
 
@@ -462,14 +506,16 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       effects.emit({ type: "confirmation", token: waiter.token, outcome });
       return;
     }
-    if (waiter.acks === "durable" && !this.#isAsked) {
+    const isForDisks = this.hasDisks && waitsForDisks(waiter.acks);
+    if (this.#mustRecount) this.noteDisks(now);
+    if (isForDisks && !this.#isAsked) {
       // No disk report was requested for the current position, so append one that requests it.
       this.#copy.appendBarrier();
       this.#stream({ awaited: "both" }, 0, now);
     }
     const isQueued = this.waiters.waitFor(this.#copy.position, waiter, this, effects);
     // Any message makes the followers send the acknowledgments that they have deferred.
-    if (isQueued && this.#areAcksDeferred && waiter.acks !== "durable") this.#tell();
+    if (isQueued && this.#areAcksDeferred && !isForDisks) this.#tell();
   }
 
   /**
@@ -490,18 +536,19 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** Whether the owners have already been asked to report when the current position is on disk. */
   get #isAsked(): boolean {
-    const { awaited } = this.#disk;
-    const { position } = this.#copy;
-    return (
-      awaited !== undefined && sameTerm(awaited.synced, this.term) && awaited.position >= position
-    );
+    return this.#askedPosition >= this.#copy.position;
+  }
+
+  #askDisk(): void {
+    this.#askedPosition = this.#copy.position;
+    this.#disk.ask(this.#copy.at);
   }
 
   #takeBarrier(now: number): void {
     if (this.#barrier >= this.#copy.committed || !this.waiters.holdsSome) return;
-    const awaited = this.waiters.holdsDurable ? "both" : "memory";
+    const awaited = this.hasDisks && this.waiters.holdsForDisks ? "both" : "memory";
     this.#barrier = this.#copy.appendBarrier();
-    this.waiters.place(this.#barrier);
+    this.waiters.place(this.#barrier, this);
     this.#stream({ awaited }, 0, now);
   }
 
@@ -579,6 +626,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       if (!told) this.tellAt = Math.min(this.tellAt, now + timing.tellCommittedMs);
       this.stuckSince = this.isCommitted ? Infinity : now;
     }
+    if (this.#mustRecount) this.noteDisks(now);
     if (this.waiters.size > 0) this.waiters.confirm(this, this.#effects);
     this.#takeBarrier(now);
     return count > before;
@@ -636,18 +684,16 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return this.link(process)?.synced ?? -1;
   }
 
-  /** Whether the owner has `position` on disk or, if it has no disk, in memory. */
-  #isKept(owner: ProcessId, position: number): boolean {
-    const keeps = this.#peers.keepsDisk(owner);
-    return (keeps ? this.#onDisk(owner) : this.ackedBy(owner)) >= position;
+  /** The highest position that the owner has on disk or, if it has no disk, in memory. */
+  #keptBy(owner: ProcessId): number {
+    return this.#peers.keepsDisk(owner) ? this.#onDisk(owner) : this.ackedBy(owner);
   }
 
   /**
-   * Whether enough disks of the owners in `set` hold `position` to form a quorum (rule 29). Used
-   * for sets that were replaced or whose members are mostly dead.
+   * Whether enough disks of the owners in `set` hold `position` to form a quorum (rule 29).
    */
   #disksHold(set: readonly ProcessId[], position: number): boolean {
-    return disksAgree(set, (owner) => this.#isKept(owner, position), this.#peers);
+    return disksAgree(set, (owner) => this.#keptBy(owner) >= position, this.#peers);
   }
 
   /**
@@ -699,7 +745,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       sync,
       defersAck: this.#areAcksDeferred,
     } as const;
-    if (sync) this.#disk.ask(this.#copy.at);
+    if (sync) this.#askDisk();
     for (const link of this.#links) {
       if (!link.takes(position)) continue;
       this.#effects.send(link.process, message satisfies PartitionMessage);
@@ -791,25 +837,42 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return best;
   }
 
-  /**
-   * Recomputes how many positions are on the disks of a majority, and on enough disks of each
-   * replaced set (rule 23). Returns true if that number grew.
-   */
-  noteDurable(now: number): boolean {
-    const before = this.durable;
-    if (before > this.#copy.position) return false;
-    const { processes, previous } = this.#copy.owners;
-    const isPlain = previous.length === 0 && !this.#hasDeadSeats;
-    const steps = processes.map((owner) => (isPlain ? this.#syncedBy(owner) : this.#onDisk(owner)));
+  /** Recomputes how many positions are kept and durable (rule 23). Returns whether either grew. */
+  noteDisks(now: number): boolean {
+    const [kept, durable] = [this.#kept, this.durable];
+    this.#mustRecount = this.hasDisks && !this.#isPlain;
+    if (durable <= this.#copy.position) this.#noteDurable();
+    this.#kept = Math.max(kept, this.durable);
+    if (this.#mustRecount && this.#kept <= this.#copy.position) this.#noteKept();
+    if (this.#kept > kept) this.keptAt = now;
+    return this.#kept > kept || this.durable > durable;
+  }
+
+  #noteDurable(): void {
+    const { processes } = this.#copy.owners;
+    const steps = processes.map((owner) =>
+      this.#isPlain ? this.#syncedBy(owner) : this.#onDisk(owner),
+    );
     for (const step of steps) {
       if (step < this.durable) continue;
       let disks = 0;
       for (const other of steps) if (other >= step) disks++;
       if (disks < majority(processes.length)) continue;
-      if (previous.some((set) => set.hasDisks && !this.#disksHold(set.processes, step))) continue;
-      this.durable = step + 1;
-      this.durableAt = now;
+      if (this.#replacedSetsHold(step)) this.durable = step + 1;
     }
-    return this.durable > before;
+  }
+
+  #noteKept(): void {
+    const { processes } = this.#copy.owners;
+    for (const owner of processes) {
+      const step = this.#keptBy(owner);
+      if (step >= this.#kept && this.#disksHold(processes, step) && this.#replacedSetsHold(step))
+        this.#kept = step + 1;
+    }
+  }
+
+  #replacedSetsHold(position: number): boolean {
+    const { previous } = this.#copy.owners;
+    return previous.every((set) => !set.hasDisks || this.#disksHold(set.processes, position));
   }
 }

@@ -271,13 +271,13 @@ export function onSynced(
 }
 
 /**
- * Recomputes what is durable after an owner's disk has advanced, and confirms the answers that
+ * Recomputes what is kept after an owner's disk has advanced, and confirms the answers that
  * waited for it.
  */
 export function onDurable(s: PartitionState, now: number): void {
   const { leadership } = s;
   if (leadership === undefined) return;
-  const isMore = leadership.noteDurable(now);
+  const isMore = leadership.noteDisks(now);
   if (!s.isSteady) lead(s, now);
   else if (isMore || leadership.awaitsDisks) leadership.advance(now);
 }

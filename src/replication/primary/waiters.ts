@@ -4,18 +4,15 @@
  * queue. Those that asked for more copies wait in a second list, and those that wait for disks
  * (rule 23) in a third.
  */
-import { majority, type Acks } from "../../model/acks.ts";
+import { majority, waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { EffectBuffer } from "../effect-buffer.ts";
 import { timing } from "../timing.ts";
 
 /** A pending answer to a call, which is sent once enough copies have reached its log position. */
 export interface Waiter {
-  /**
-   * How many copies the answer waits for. 1 answers before replication; any other number means at
-   * least a majority. `"durable"` waits for a majority of disks.
-   */
-  readonly acks: Acks;
+  /** What the answer waits for. */
+  readonly acks: OwnAcks;
   /** An opaque value that identifies the answer in the `confirmation` effect. */
   readonly token: unknown;
   /**
@@ -25,10 +22,10 @@ export interface Waiter {
   readonly deadlineAt: number;
 }
 
-/** When the committed position and the durable position last advanced. */
+/** When the committed position and the kept position last advanced. */
 export interface Movement {
   readonly committedAt: number;
-  readonly durableAt: number;
+  readonly keptAt: number;
 }
 
 interface Entry extends Waiter {
@@ -41,6 +38,10 @@ export interface Progress {
   readonly livingCount: number;
   /** All positions below this number are committed. */
   readonly committed: number;
+  /** Whether any owner has a disk. If none has, whatever is committed is also kept. */
+  readonly hasDisks: boolean;
+  /** All positions below this number are kept: enough owners hold them, on disk if they have one. */
+  readonly kept: number;
   /** All positions below this number are on the disks of a majority. */
   readonly durable: number;
   /** The number of owners that hold `position`, including the primary. */
@@ -56,7 +57,7 @@ export class Waiters {
    */
   #hasOthers = false;
   #greedy: Entry[] = [];
-  #durable: Entry[] = [];
+  #onDisks: Entry[] = [];
   /** The linearizable reads that have not been assigned a stream position yet. */
   #held: Waiter[] = [];
   #earliestDeadlineAt = Infinity;
@@ -66,15 +67,15 @@ export class Waiters {
   }
 
   get #otherCount(): number {
-    return this.#greedy.length + this.#durable.length + this.#held.length;
+    return this.#greedy.length + this.#onDisks.length + this.#held.length;
   }
 
   get holdsSome(): boolean {
     return this.#hasOthers && this.#held.length > 0;
   }
 
-  get holdsDurable(): boolean {
-    return this.#held.some(({ acks }) => acks === "durable");
+  get holdsForDisks(): boolean {
+    return this.#held.some(({ acks }) => waitsForDisks(acks));
   }
 
   /** When the next waiting answer may time out, so that `expire` must run. */
@@ -89,14 +90,14 @@ export class Waiters {
   waitFor(position: number, waiter: Waiter, progress: Progress, effects: EffectBuffer): boolean {
     const isFirst = this.#front.length === 0 && position < countFor(waiter, progress);
     if (isFirst && confirmOne(waiter, position, progress, effects)) return false;
-    this.add(position, waiter);
+    this.add(position, waiter, progress);
     return true;
   }
 
-  add(position: number, { acks, token, deadlineAt }: Waiter): void {
-    const line = acks === "durable" ? this.#durable : this.#front;
-    line.push({ position, acks, token, deadlineAt });
-    if (acks === "durable") this.#hasOthers = true;
+  add(position: number, { acks, token, deadlineAt }: Waiter, { hasDisks }: Progress): void {
+    const isForDisks = hasDisks && waitsForDisks(acks);
+    (isForDisks ? this.#onDisks : this.#front).push({ position, acks, token, deadlineAt });
+    if (isForDisks) this.#hasOthers = true;
     if (deadlineAt < this.#earliestDeadlineAt) this.#earliestDeadlineAt = deadlineAt;
   }
 
@@ -108,8 +109,8 @@ export class Waiters {
   }
 
   /** Assigns `position` to all answers that were waiting without one (see `hold`). */
-  place(position: number): void {
-    for (const waiter of this.#held) this.add(position, waiter);
+  place(position: number, progress: Progress): void {
+    for (const waiter of this.#held) this.add(position, waiter, progress);
     this.#held = [];
   }
 
@@ -141,26 +142,26 @@ export class Waiters {
         (entry) => !confirmOne(entry, entry.position, progress, effects),
       );
     }
-    if (this.#durable.length > 0) this.#releaseDurable(progress, effects);
+    if (this.#onDisks.length > 0) this.#releaseKept(progress, effects);
     this.#hasOthers = this.#otherCount > 0;
   }
 
-  #releaseDurable(progress: Progress, effects: EffectBuffer): void {
-    const count = Math.min(progress.committed, progress.durable);
+  #releaseKept(progress: Progress, effects: EffectBuffer): void {
+    const count = Math.min(progress.committed, progress.kept);
     let done = 0;
-    for (const entry of this.#durable) {
+    for (const entry of this.#onDisks) {
       if (entry.position >= count) break;
       done++;
-      confirmOne(entry, entry.position, progress, effects);
+      if (!confirmOne(entry, entry.position, progress, effects)) this.#greedy.push(entry);
     }
-    if (done > 0) this.#durable.splice(0, done);
+    if (done > 0) this.#onDisks.splice(0, done);
   }
 
   /**
    * Reports overdue answers as indeterminate. An answer does not time out while its queue is
    * advancing, because the caller's retry would only lengthen the queue.
    */
-  expire(now: number, effects: EffectBuffer, { committedAt, durableAt }: Movement): void {
+  expire(now: number, effects: EffectBuffer, { committedAt, keptAt }: Movement): void {
     if (now < this.#earliestDeadlineAt) return;
     let earliest = Infinity;
     const staying = (movedAt: number) => (entry: Waiter) => {
@@ -179,7 +180,7 @@ export class Waiters {
     this.#front = this.#front.slice(this.#head).filter(staying(committedAt));
     this.#head = 0;
     this.#greedy = this.#greedy.filter(staying(-Infinity));
-    this.#durable = this.#durable.filter(staying(durableAt));
+    this.#onDisks = this.#onDisks.filter(staying(keptAt));
     this.#held = this.#held.filter(staying(committedAt));
     this.#earliestDeadlineAt = earliest;
   }
@@ -189,12 +190,12 @@ export class Waiters {
    * (rule 10).
    */
   abandon(effects: EffectBuffer): void {
-    this.expire(Infinity, effects, { committedAt: 0, durableAt: 0 });
+    this.expire(Infinity, effects, { committedAt: 0, keptAt: 0 });
   }
 }
 
-function countFor({ acks }: Waiter, { committed, durable }: Progress): number {
-  return acks === "durable" ? Math.min(committed, durable) : committed;
+function countFor({ acks }: Waiter, { committed, kept }: Progress): number {
+  return waitsForDisks(acks) ? Math.min(committed, kept) : committed;
 }
 
 function confirmOne(
@@ -207,8 +208,8 @@ function confirmOne(
   const owners = progress.livingCount;
   if (copies < copiesWanted(entry.acks, owners)) return false;
   const synced = position < progress.durable;
+  if (entry.acks === "durable" && !synced) return false;
   assert(position < progress.committed, "rule 5: an answer waits until its position is committed");
-  assert(synced || entry.acks !== "durable", "rule 23: a durable answer waits for the disks");
   effects.emit({
     type: "confirmation",
     token: entry.token,
@@ -217,9 +218,8 @@ function confirmOne(
   return true;
 }
 
-export function copiesWanted(acks: Acks, owners: number): number {
+export function copiesWanted(acks: OwnAcks, owners: number): number {
   if (acks === "all") return owners;
-  // The disks were already counted for a durable answer.
-  if (acks === "durable") return 0;
-  return Math.min(owners, Math.max(acks, majority(owners)));
+  if (typeof acks === "number" && acks > 1) return acks;
+  return acks === "durable" ? 0 : majority(owners);
 }

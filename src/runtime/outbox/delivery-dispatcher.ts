@@ -66,10 +66,9 @@ export class DeliveryDispatcher {
   deliver(sender: Sender, delivery: Delivery): void {
     const replica = this.#options.partitions.replica(sender.partition);
     if (replica?.serving !== "primary") delivery.end(unavailable("its sender has no majority"));
-    else if (replica.diskState === "fails") delivery.end(unavailable("too few disks work"));
+    else if (replica.disksFail) delivery.end(unavailable("too few disks work"));
     else if (isOver(delivery, sender, replica)) delivery.end(unavailable("it is over"));
-    else if (replica.diskState === "works" && !replica.isDurable(sender.name))
-      this.#whenDurable(replica, sender, delivery);
+    else if (!replica.isKept(sender.name)) this.#whenKept(replica, sender, delivery);
     else this.#leave(replica, sender, delivery);
   }
 
@@ -90,7 +89,7 @@ export class DeliveryDispatcher {
    * that commit but keep their effects, and the sending handler would send them again (rule 31 of
    * `replication/README.md`). That commit has already asked the disks to report.
    */
-  #whenDurable(replica: Replica<Entity>, sender: Sender, delivery: Delivery): void {
+  #whenKept(replica: Replica<Entity>, sender: Sender, delivery: Delivery): void {
     const { partitions, platform } = this.#options;
     const now = platform.clock.now();
     const token: Confirmed = {
@@ -100,7 +99,7 @@ export class DeliveryDispatcher {
       },
     };
     const deadlineAt = now + Math.min(deliveryWaitMs, this.#timeoutMsMax);
-    const waiter = { acks: "durable", token, deadlineAt } as const;
+    const waiter = { acks: "kept", token, deadlineAt } as const;
     partitions.perform(sender.partition, replica.confirm(waiter, now));
   }
 
@@ -214,7 +213,7 @@ function safeguardsOf(
 ): Pick<CallMetadata, "acks" | "whenSplit"> {
   return {
     // The sender forgets the call when its target has it on disk, wherever there are disks.
-    acks: replica.diskState === "works" ? "durable" : undefined,
+    acks: replica.hasDisks ? "kept" : undefined,
     // An event that a fork has taken might take effect on the other side too, and so might all the
     // calls of an unanswered batch.
     whenSplit: isInDoubt || isInternalName(operation) ? "refuse" : undefined,

@@ -3,7 +3,7 @@
  * partition's replica, and appends commits to the replication stream. The replica decides whether
  * calls can be served, and when an answer may be sent.
  */
-import type { Acks } from "../../model/acks.ts";
+import { waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -99,7 +99,7 @@ export class EntityStore implements Store {
     return shown && ownersSetAt && { shown, ownersSetAt };
   }
 
-  commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void {
+  commit(address: EntityAddress, commit: StateCommit, acks: OwnAcks, turn: Confirmed): void {
     if (commit.whole !== undefined) {
       const { entity, writer, sequence, whole } = commit;
       this.#append(
@@ -108,8 +108,13 @@ export class EntityStore implements Store {
         acks,
         turn,
       );
-    } else if (acks !== "durable" && this.#commitAlone(address, commit)) turn.confirmed(alone);
+    } else if (!this.#waitsForOwnDisk(acks) && this.#commitAlone(address, commit))
+      turn.confirmed(alone);
     else this.#append(address, commit, acks, turn);
+  }
+
+  #waitsForOwnDisk(acks: OwnAcks): boolean {
+    return this.#hasDisk && waitsForDisks(acks);
   }
 
   /** Commits at once if there is no other copy to wait for, and returns whether it did. */
@@ -127,18 +132,19 @@ export class EntityStore implements Store {
   commitAll(
     address: EntityAddress,
     commits: readonly StateCommit[],
-    acks: Acks,
+    acks: OwnAcks,
     turn: Confirmed,
   ): void {
     this.#append(address, transactionOf(commits), acks, turn);
   }
 
-  #append(address: EntityAddress, commit: Commit, acks: Acks, turn: Confirmed): void {
+  #append(address: EntityAddress, commit: Commit, acks: OwnAcks, turn: Confirmed): void {
     this.#partitions.backpressure.charge(deltaBytesOf(commit));
     const now = this.#clock.now();
-    const waiter = waiterOf(turn, acks, now);
-    const hasSends = this.#hasDisk && sendsCalls(commit);
-    const effects = this.#replica(address).commit(commit, waiter, now, hasSends);
+    const replica = this.#replica(address);
+    const waiter = waiterOf(turn, acks, replica, now);
+    const hasSends = replica.hasDisks && sendsCalls(commit);
+    const effects = replica.commit(commit, waiter, now, hasSends);
     this.#partitions.perform(address.partition, effects);
   }
 
@@ -147,20 +153,25 @@ export class EntityStore implements Store {
   }
 
   readsDurably({ partition, name }: EntityAddress): boolean {
-    return this.#partitions.replica(partition)?.readsDurably(name) === true;
+    return this.#partitions.replica(partition)?.isDurable(name) === true;
   }
 
-  confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
-    if (acks !== "durable" && address.opened?.isAlone === true) {
+  isKept({ partition, name }: EntityAddress): boolean {
+    return this.#partitions.replica(partition)?.isKept(name) === true;
+  }
+
+  confirm(address: EntityAddress, acks: OwnAcks, turn: Confirmed): void {
+    if (!this.#waitsForOwnDisk(acks) && address.opened?.isAlone === true) {
       turn.confirmed(alone);
       return;
     }
     const now = this.#clock.now();
-    const waiter = waiterOf(turn, acks, now);
-    this.#partitions.perform(address.partition, this.#replica(address).confirm(waiter, now));
+    const replica = this.#replica(address);
+    const waiter = waiterOf(turn, acks, replica, now);
+    this.#partitions.perform(address.partition, replica.confirm(waiter, now));
   }
 
-  confirmTerm({ partition }: EntityAddress, acks: Acks, turn: Confirmed): void {
+  confirmTerm({ partition }: EntityAddress, acks: OwnAcks, turn: Confirmed): void {
     this.#partitions.confirmTerm(partition, acks, turn);
   }
 
@@ -208,7 +219,8 @@ export class EntityStore implements Store {
       keepFirstRun: degraded ? (call) => this.#keepFirstRun(address, call) : undefined,
       watermark: replica.watermark,
       leadership,
-      copiesMax: replica.owners?.processes.length ?? 1,
+      copiesMax: replica.copiesMax,
+      disksFail: replica.disksFail,
     };
   }
 
@@ -260,7 +272,7 @@ function needsMajority({ name }: EntityAddress): LatticeError {
  * A caller hears soon that its call is not confirmed. Background work would only try again, and on slow
  * disks each attempt would time out in turn. So it waits for as long as they count as working.
  */
-function waiterOf(token: Confirmed, acks: Acks, now: number): Waiter {
-  const isPatient = acks === "durable" && token.isUnattended === true;
+function waiterOf(token: Confirmed, acks: OwnAcks, replica: Replica<Entity>, now: number): Waiter {
+  const isPatient = replica.hasDisks && waitsForDisks(acks) && token.isUnattended === true;
   return { acks, token, deadlineAt: now + (isPatient ? timing.diskHangsMs : timing.standstillMs) };
 }

@@ -43,7 +43,6 @@ const unknownFunction: RegisteredFunction = {
   isStateless: false,
   settings: {
     acks: undefined,
-    strictAcks: false,
     whenSplit: "serve",
     autonomous: false,
     deadlineMs: Infinity,

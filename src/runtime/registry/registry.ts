@@ -6,7 +6,7 @@
 import { connectorKindOf } from "../../definition/connector.ts";
 import type { Connections } from "../../definition/define-function.ts";
 import { callbacksOf, checkFunctionSet, codeOf } from "../../definition/function-set.ts";
-import type { Acks, WhenSplit } from "../../model/acks.ts";
+import type { OwnAcks, WhenSplit } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Permission } from "../../model/principal.ts";
@@ -296,7 +296,7 @@ export class Registry {
    * Describes this node's functions for other nodes.
    * @param acksDefault the `acks` of functions that set none
    */
-  ofThisNode(acksDefault: Acks): readonly FunctionOfNode[] {
+  ofThisNode(acksDefault: OwnAcks): readonly FunctionOfNode[] {
     return [...this.#functions.values()].map((registered) => ({
       name: registered.name,
       ...registered.forClients,
@@ -314,7 +314,7 @@ export class Registry {
    * Lists the cluster's functions for clients that lack the definitions. It includes those that
    * only other nodes have, because any node may end up running a call.
    */
-  catalogue(acksDefault: Acks): readonly FunctionListing[] {
+  catalogue(acksDefault: OwnAcks): readonly FunctionListing[] {
     const listings = new Map<string, FunctionListing>();
     for (const list of [this.ofThisNode(acksDefault), ...this.#others.lists]) {
       for (const { internal: _, ...listing } of list) {
@@ -544,7 +544,7 @@ function elsewhere(functionName: string, what: string, node: NodeId): LatticeErr
   );
 }
 
-function acksNumber(acks: Acks): number {
+function acksNumber(acks: OwnAcks): number {
   if (typeof acks === "string") return allOwners;
   return acks === 1 ? 0 : acks;
 }

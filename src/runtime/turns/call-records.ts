@@ -1,5 +1,5 @@
 /** What a key remembers of a protected call, so that a retry is answered as the first run was. */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import { isLastingName, type CallMetadata, type CallName } from "../../model/call-metadata.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { EndedCall } from "../../state/envelope/call-record.ts";
@@ -104,8 +104,8 @@ export function recordedAcks(
   entity: Entity,
   name: CallName,
   { values }: TurnServices,
-): Acks | undefined {
+): OwnAcks | undefined {
   const known = findRecord(turn, entity, withPath(name, name.path + acksMark));
   if (known.type !== "hit" || known.outcome.type !== "ok") return undefined;
-  return values.decode(known.outcome.value) as Acks;
+  return values.decode(known.outcome.value) as OwnAcks;
 }

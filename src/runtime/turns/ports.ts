@@ -2,7 +2,7 @@
  * What turns need from the node around them. The node implements these over replication and
  * routing; tests implement them over a single in-memory entity table.
  */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
@@ -45,25 +45,27 @@ export interface Store {
    * once, possibly before this returns: when enough copies hold the change, or when its outcome is
    * unknown.
    */
-  commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void;
+  commit(address: EntityAddress, commit: StateCommit, acks: OwnAcks, turn: Confirmed): void;
   /** Like `commit`, but appends the changes of several entities of one partition atomically. */
   commitAll(
     address: EntityAddress,
     commits: readonly StateCommit[],
-    acks: Acks,
+    acks: OwnAcks,
     turn: Confirmed,
   ): void;
   /** Whether a majority of the entity's owners write to disk. */
   writesDisks(address: EntityAddress): boolean;
   /** Whether the entity's present state, or its absence, is on the disks of a majority. */
   readsDurably?(address: EntityAddress): boolean;
+  /** Whether that state waits for no disk any more. Absent if none ever does. */
+  isKept?(address: EntityAddress): boolean;
   /** Tells `turn` when enough copies hold everything up to the present state of the entity. */
-  confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
+  confirm(address: EntityAddress, acks: OwnAcks, turn: Confirmed): void;
   /**
    * Like `confirm`, but also waits until a majority has confirmed, after this call, that this node
    * still leads.
    */
-  confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
+  confirmTerm(address: EntityAddress, acks: OwnAcks, turn: Confirmed): void;
   /**
    * Whether the term `leadership` lasts, and a majority has been in touch with this node without a
    * break since it last confirmed that. Otherwise another node may have taken over. Absent if none can.

@@ -3,7 +3,7 @@
  * replication to wait for.
  */
 import { assert } from "../../model/assert.ts";
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import type { HybridTime } from "../../model/time.ts";
 import { Entity } from "../../state/entity.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
@@ -60,11 +60,11 @@ export class StatelessStore implements Store {
     return true;
   }
 
-  confirm(_address: EntityAddress, _acks: Acks, turn: Confirmed): void {
+  confirm(_address: EntityAddress, _acks: OwnAcks, turn: Confirmed): void {
     turn.confirmed(done);
   }
 
-  confirmTerm(_address: EntityAddress, _acks: Acks, turn: Confirmed): void {
+  confirmTerm(_address: EntityAddress, _acks: OwnAcks, turn: Confirmed): void {
     turn.confirmed(done);
   }
 

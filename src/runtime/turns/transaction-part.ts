@@ -1,5 +1,5 @@
 /** What one turn knows of the transaction that it belongs to. */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -44,11 +44,11 @@ interface Part {
 export interface RootPart extends Part {
   readonly isRoot: true;
   /** Writes the decision, and returns the acknowledgments that it needs. May throw instead. */
-  decide(draft: Draft): Acks;
+  decide(draft: Draft): OwnAcks;
   /** Whether every retry of the call waits for a majority and its disks. It is known once it has decided. */
   readonly isRetriedSafely: boolean;
   /** Is called instead of the commit. If it returns false, the turn then commits as usual. */
-  commit(own: readonly StateCommit[], acks: Acks): boolean;
+  commit(own: readonly StateCommit[], acks: OwnAcks): boolean;
   /** Passes a confirmation on once all keys show the transaction. */
   confirmed(confirmation: Confirmation, answer: (confirmation: Confirmation) => void): void;
   /** Is called when the turn runs out of time. Returns an error if its work is to be given up. */

@@ -1,5 +1,5 @@
 /** What turns need from transactions, which `features/transactions` implements. */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { EntityQueue } from "./entity-queue.ts";
@@ -43,5 +43,5 @@ export interface RootLines {
 export interface JoinedKeys {
   /** Finishes the drafts of a turn and of its joined keys. */
   finish(turn: Turn): Change | undefined;
-  commit(turn: Turn, commits: readonly StateCommit[], acks: Acks): void;
+  commit(turn: Turn, commits: readonly StateCommit[], acks: OwnAcks): void;
 }

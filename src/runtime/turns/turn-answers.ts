@@ -2,7 +2,7 @@
  * Answers a turn whose operation has run: commits its change, waits until enough copies hold what it
  * wrote or read, and then runs its `ctx.afterCommit`.
  */
-import { majority, type Acks } from "../../model/acks.ts";
+import { waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { noBytes } from "../../model/empty.ts";
 import type { LatticeError } from "../../model/error.ts";
@@ -57,7 +57,7 @@ export class TurnAnswers {
     const { opened } = address;
     const isServed = opened !== undefined && opened.leadership === turn.leadership;
     if (!isServed || batch !== undefined || mustBeFresh(turn) || this.#ends.isStopped) return false;
-    const copies = opened.copiesForRead(turn.acks === 1 ? this.#confirmAcks(turn) : turn.acks);
+    const copies = opened.copiesForRead(acksOfQuery(turn.acks));
     if (copies === 0) return false;
     this.#hooks.of(turn.operation.function).afterTurn(turn);
     this.#ends.settle(turn, {
@@ -134,12 +134,13 @@ export class TurnAnswers {
 
   /** Waits until enough copies hold the state that a turn without a commit has read. */
   #confirm(turn: Turn): void {
-    const { store, settings } = this.#services;
+    const { store } = this.#services;
     const { address } = turn.request;
     let acks = this.#confirmAcks(turn);
-    if (acks === "durable" && turn.operation.isQuery && store.readsDurably?.(address) === true) {
-      turn.answer!.isDurable = true;
-      acks = majority(settings.replicas);
+    if (turn.operation.isQuery) {
+      // A query does not wait until the changes of other keys are on disk.
+      if (acks === "kept" && store.isKept?.(address) !== false) acks = "majority";
+      turn.answer!.isDurable = store.readsDurably?.(address) === true;
     }
     if (mustBeFresh(turn)) store.confirmTerm(address, acks, turn);
     else store.confirm(address, acks, turn);
@@ -178,26 +179,24 @@ export class TurnAnswers {
   }
 
   /**
-   * Returns the acknowledgments that a turn without a commit waits for. `acks: 1` is replaced by
-   * the node's default: it waives replication only for a call's own change, not for other calls'
-   * changes that the turn has read.
+   * Returns the acknowledgments that a turn without a commit waits for. `acks: 1` waives replication
+   * only for a call's own change, not for other calls' changes that the turn has read.
    */
-  #confirmAcks(turn: Turn): Acks {
-    return turn.acks === 1 ? this.#services.settings.acksDefault : this.#commitAcks(turn);
+  #confirmAcks(turn: Turn): OwnAcks {
+    if (turn.operation.isQuery) return acksOfQuery(turn.acks);
+    return turn.acks === 1 ? "majority" : this.#commitAcks(turn);
   }
 
   /**
-   * Returns the acknowledgments that a commit waits for. For queries and outbox calls, `"durable"`
-   * falls back to the node's default if too few owners have disks. A linearizable commit needs a majority.
+   * Returns the acknowledgments that a commit waits for. An outbox call cannot be refused for good,
+   * so it does not insist on `"durable"`. A linearizable commit needs a majority.
    */
-  #commitAcks(turn: Turn): Acks {
-    const { store, settings } = this.#services;
+  #commitAcks(turn: Turn): OwnAcks {
     const { acks, operation, request } = turn;
     const isLinearizable = acks === 1 && request.metadata.readFrom === "linearizable";
-    if (isLinearizable && !operation.isQuery && !operation.isInternal)
-      return majority(settings.replicas);
-    const isModest = acks === "durable" && (operation.isQuery || request.metadata.outbox);
-    return isModest && !store.writesDisks(request.address) ? settings.acksDefault : acks;
+    if (isLinearizable && !operation.isQuery && !operation.isInternal) return "majority";
+    const isModest = acks === "durable" && request.metadata.outbox;
+    return isModest && !this.#services.store.writesDisks(request.address) ? "kept" : acks;
   }
 
   #end(turn: Turn, outcome: TurnOutcome): void {
@@ -230,8 +229,14 @@ export class TurnAnswers {
   }
 }
 
+/** A query makes no copies, so it demands neither disks nor a number of owners. */
+function acksOfQuery(acks: OwnAcks): OwnAcks {
+  if (acks === "all") return acks;
+  return waitsForDisks(acks) ? "kept" : "majority";
+}
+
 const unconfirmed =
-  "it ran, but too few copies confirmed it in time: its outcome is unknown; a protected retry is safe";
+  "it ran, but too few copies or disks confirmed it in time: its outcome is unknown; a protected retry is safe";
 
 function indeterminate(turn: Turn, message: string): TurnOutcome {
   return failed(failures.turnError(turn, "indeterminate", message));

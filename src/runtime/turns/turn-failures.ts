@@ -101,7 +101,7 @@ export function unconfirmable(turn: Turn): LatticeError {
 
 export function tooFewCopies(turn: Turn, possible: number, wanted: number): LatticeError {
   const copies = `${wanted} copies are required, but only ${possible} are possible`;
-  const advice = "start more nodes, or leave strictAcks out";
+  const advice = "start more nodes, or change acks";
   return turnError(turn, "unavailable", `${copies}; ${nothing}: ${advice}`);
 }
 
@@ -109,6 +109,13 @@ export function tooFewDisks(turn: Turn): LatticeError {
   const why = "it is to be durable, but fewer than a majority of the owners can write to a disk";
   const advice = "give each node a data folder (dataDir), and see the status of the cluster";
   return turnError(turn, "unavailable", `${why}; ${nothing}: ${advice}`);
+}
+
+export const disksFailText = "too many disks of the key's owners are full or failing";
+
+export function disksFail(turn: Turn): LatticeError {
+  const advice = "make room on them, and see latticework status";
+  return turnError(turn, "unavailable", `${disksFailText}; ${nothing}: ${advice}`);
 }
 
 export function leadershipEnded(turn: Turn): LatticeError {
@@ -225,7 +232,7 @@ export function cancelled(turn: Turn): LatticeError {
 }
 
 export function unconfirmed(turn: Turn): LatticeError {
-  const why = `it ran, but too few copies${turn.acks === "durable" ? " or disks" : ""} confirmed it in time`;
+  const why = "it ran, but too few copies or disks confirmed it in time";
   return turnError(turn, "indeterminate", `${why}; its outcome is unknown`);
 }
 

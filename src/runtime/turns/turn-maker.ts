@@ -1,5 +1,5 @@
 /** Makes turns out of requests: chooses each turn's code, deadline and acknowledgments. */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import { acksFor } from "../../model/call-metadata.ts";
 import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -127,7 +127,7 @@ export function acksOf(
   { metadata }: TurnRequest,
   { function: { settings } }: RegisteredOperation,
   { acksDefault }: TurnServices["settings"],
-): Acks {
+): OwnAcks {
   return acksFor(metadata, settings.acks ?? acksDefault);
 }
 

@@ -1,4 +1,5 @@
 /** The steps before a handler runs: open the entity, check that the turn may run on it, and make a draft. */
+import { waitsForDisks } from "../../model/acks.ts";
 import { whenSplitFor } from "../../model/call-metadata.ts";
 import { withDetails } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -39,19 +40,18 @@ export function refusalTo(
   services: TurnServices,
 ): TurnOutcome | undefined {
   const { request, operation } = turn;
-  if (open.degraded) return degradedRefusal(turn);
+  if (open.degraded) return degradedRefusal(turn, open);
   if (open.heldBy !== undefined) return undefined;
   const { seen, address } = request;
   if (seen !== undefined && !services.store.hasSeen(address, seen)) {
     return failed(failures.behindSession(turn));
   }
   if (operation.isQuery) return undefined;
+  if (open.disksFail === true && waitsForDisks(turn.acks)) return failed(failures.disksFail(turn));
   if (turn.acks === "durable" && !request.metadata.outbox) {
     return services.store.writesDisks(address) ? undefined : disksRefusal(turn, services);
   }
-  const { settings } = operation.function;
-  if (!settings.strictAcks) return undefined;
-  return copiesRefusal(turn, open, services);
+  return copiesRefusal(turn, open);
 }
 
 /**
@@ -64,7 +64,7 @@ function disksRefusal(turn: Turn, { settings }: TurnServices): TurnOutcome {
   return failed(withDetails(error, { retryAfterMs: limits.deadlineMsDefault }));
 }
 
-function degradedRefusal(turn: Turn): TurnOutcome | undefined {
+function degradedRefusal(turn: Turn, open: OpenEntity): TurnOutcome | undefined {
   const { request, operation } = turn;
   const { readFrom, inSession } = request.metadata;
   if (turn.isOwn || readFrom === 1 || operation.isTransaction === true)
@@ -76,16 +76,15 @@ function degradedRefusal(turn: Turn): TurnOutcome | undefined {
   if (whenSplitFor(request.metadata, operation.function.settings.whenSplit) === "refuse") {
     return failed(failures.splitRefused(turn));
   }
+  const refusal = operation.isQuery ? undefined : copiesRefusal(turn, open);
+  if (refusal !== undefined) return refusal;
   return turn.isProtected && !request.degradedAllowed ? failures.degradedOffered : undefined;
 }
 
-function copiesRefusal(
-  turn: Turn,
-  { copiesMax }: OpenEntity,
-  { settings }: TurnServices,
-): TurnOutcome | undefined {
-  const wanted = typeof turn.acks === "number" ? turn.acks : settings.replicas;
-  return copiesMax >= wanted ? undefined : failed(failures.tooFewCopies(turn, copiesMax, wanted));
+function copiesRefusal(turn: Turn, { copiesMax }: OpenEntity): TurnOutcome | undefined {
+  const { acks } = turn;
+  if (typeof acks !== "number" || copiesMax >= acks) return undefined;
+  return failed(failures.tooFewCopies(turn, copiesMax, acks));
 }
 
 /** Creates the draft that collects a turn's changes to its entity. The timestamp must be fresh. */

@@ -1,5 +1,5 @@
 /** What turns need from the node. */
-import type { Acks } from "../../model/acks.ts";
+import type { OwnAcks } from "../../model/acks.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
@@ -33,7 +33,7 @@ export interface ValueCodec {
 
 export interface TurnSettings extends Upkeep {
   /** How many copies must hold a change if neither the call nor the function sets `acks`. */
-  readonly acksDefault: Acks;
+  readonly acksDefault: OwnAcks;
   /**
    * The number of owners per partition in a large enough cluster, and so the number of copies that
    * `acks: "all"` promises.
@@ -50,7 +50,7 @@ export interface TurnSettings extends Upkeep {
 }
 
 export const turnSettingsDefault: TurnSettings = {
-  acksDefault: 2,
+  acksDefault: "kept",
   replicas: 3,
   hasDisk: false,
   exposeErrors: true,

@@ -9,7 +9,7 @@
  * stopped, but can change nothing any more.
  */
 import type { Trace } from "../../definition/contexts.ts";
-import { stricterAcks, type Acks } from "../../model/acks.ts";
+import { stricterAcks, type OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
@@ -117,7 +117,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   ageTime: number;
   ageId: string;
   /** How many copies must hold the turn's change before it is answered. */
-  acks: Acks;
+  acks: OwnAcks;
   draft: Draft | undefined = undefined;
   /** The answer to send once replication has confirmed the turn. */
   answer: ConfirmingAnswer | undefined = undefined;
@@ -163,7 +163,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   constructor(
     request: TurnRequest,
     operation: RegisteredOperation,
-    bounds: { readonly deadlineAt: number; readonly acks: Acks },
+    bounds: { readonly deadlineAt: number; readonly acks: OwnAcks },
     watcher: TurnWatcher,
   ) {
     this.request = request;

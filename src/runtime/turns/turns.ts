@@ -15,7 +15,6 @@
  * table.
  */
 import type { Trace } from "../../definition/contexts.ts";
-import { majority } from "../../model/acks.ts";
 import { LatticeError, ofCall } from "../../model/error.ts";
 import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -414,7 +413,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Holds a key for a turn, and begins that once a majority has confirmed that this node leads it. */
   #beginInConfirmedTerm(turn: Turn, queue: EntityQueue): void {
-    const { store, settings } = this.#services;
+    const { store } = this.#services;
     const { address } = turn.request;
     queue.running = turn;
     this.#open.watch(turn, this.#now());
@@ -425,7 +424,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       this.#begin(turn, queue, this.#now());
       this.#release(queue, address.functionName);
     };
-    store.confirmTerm(address, majority(settings.replicas), {
+    store.confirmTerm(address, "majority", {
       confirmed: (end) => this.soon(turn, () => goOn(end)),
     });
   }

@@ -19,7 +19,6 @@ const account = defineFunction({
 /** Refuses every call, since a single node cannot make two copies. */
 const strict = defineFunction({
   acks: 2,
-  strictAcks: true,
   state: { cents: crdt.counter() },
   handlers: {
     deposit(ctx, cents: number) {

@@ -38,7 +38,7 @@ const box = defineFunction({
   },
   queries: { total: (ctx) => ctx.state.count.value },
 });
-const strict = defineFunction({ ...parts, strictAcks: true, acks: 3 });
+const strict = defineFunction({ ...parts, acks: 3 });
 const safe = defineFunction({
   ...parts,
   whenSplit: "refuse",
@@ -248,20 +248,24 @@ test("the copies asked for are those of the call, else of the function, else of 
   s.call("box/a add", 1);
   s.call("hasty/a add", 1);
   s.call("hasty/a add", 1, { acks: "all" });
-  assert.deepEqual(s.store.commitAcks, [2, 1, "all"]);
+  assert.deepEqual(s.store.commitAcks, ["kept", 1, "all"]);
   // What a query shows must stay, whatever the function promises of its own changes.
   s.call("hasty/a total");
-  assert.deepEqual(s.store.confirmAcks, [2]);
+  assert.deepEqual(s.store.confirmAcks, ["majority"]);
 });
 
-test("strictAcks refuses before running where too few copies can be made", () => {
+test("a number of copies that cannot be made is refused before the call runs", () => {
   const s = new TurnStage(functions);
   assert.equal(s.call("strict/a add", 1).end, "1");
   s.store.copiesMax = 2;
   assert.equal(s.call("strict/a add", 1).end, "unavailable");
   assert.equal(s.call("strict/a add", 1, { acks: 2 }).end, "2");
-  assert.equal(s.call("strict/a add", 1, { acks: "all" }).end, "unavailable");
-  assert.equal(s.call("box/a add", 1, { acks: 3 }).end, "1");
+  assert.equal(s.call("strict/a add", 1, { acks: "all" }).end, "3");
+  assert.equal(s.call("box/a add", 1, { acks: 3 }).end, "unavailable");
+  assert.equal(s.call("strict/a total").end, "3");
+  s.store.degraded = true;
+  s.store.copiesMax = 1;
+  assert.equal(s.call("box/a add", 1, { acks: 2 }).end, "unavailable");
 });
 
 test("without a majority, protected calls run only with the caller's consent", () => {

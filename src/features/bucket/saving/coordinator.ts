@@ -46,6 +46,9 @@ const asideMs = 60_000;
 /** A node waits this long for one that started before it, and then asks all who is in charge. */
 const elderMs = 200;
 
+/** Saves that answers wait for begin at least this far apart. */
+const soonMs = 1_000;
+
 /** A save is due after its interval, is asked for by a leaving node, or ends the cluster. */
 type Occasion = "due" | "asked" | "last";
 
@@ -64,6 +67,9 @@ export class Coordinator {
   #saving: Promise<boolean> | undefined;
   #isRenewing = false;
   #saveAt = -Infinity;
+  /** The outcome of the save that `saveSoon` has promised, until that begins. */
+  #soon: Promise<boolean> | undefined;
+  #soonAt = -Infinity;
   #renewAt = -Infinity;
   #standInAt = -Infinity;
   #failureCount = 0;
@@ -180,6 +186,22 @@ export class Coordinator {
     return this.#isAside ? "aside" : "prefix";
   }
 
+  /** Brings the next save forward. Resolves with whether it has put all that happened so far into the prefix. */
+  saveSoon(): Promise<boolean> {
+    return (this.#soon ??= this.#saveWhenAllowed());
+  }
+
+  async #saveWhenAllowed(): Promise<boolean> {
+    const { platform, scheduler } = this.#runtime;
+    const waitMs = (): number => this.#soonAt - platform.clock.now();
+    do await (this.#saving ?? pause(scheduler, Math.max(0, waitMs())));
+    while (this.isSaving || waitMs() > 0);
+    this.#soon = undefined;
+    this.#soonAt = platform.clock.now() + soonMs;
+    if (!this.isLeading || this.#head.hasEnded) return false;
+    return (await this.#saveInTurn("due")) && !this.#isAside;
+  }
+
   /** Finds out whether uploads work, by saving an instant even if nothing has changed. */
   async canSave(): Promise<boolean> {
     this.#chain.mustWrite = true;
@@ -224,6 +246,7 @@ export class Coordinator {
   #saveInTurn(occasion: Occasion): Promise<boolean> {
     const { clock, random } = this.#runtime.platform;
     this.#saveAt = clock.now() + this.#own.everyMs;
+    this.#soonAt = clock.now() + soonMs;
     const saving = this.#save(occasion)
       .then(
         () => {

@@ -11,7 +11,7 @@ import type { BucketStatus } from "../bucket-status.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { silenceMs } from "../starting/founder.ts";
 import { keptRangeOf } from "../format/head.ts";
-import { LastAnswers } from "./last-answers.ts";
+import { HeldAnswers } from "./held-answers.ts";
 import type { Uploaded } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "../open-buckets.ts";
 import { NodesWithoutBucket } from "./nodes-without-bucket.ts";
@@ -45,7 +45,7 @@ export class Member {
   readonly #hasDisk: boolean;
   readonly #coordinator: Coordinator;
   readonly #nodesWithoutBucket: NodesWithoutBucket;
-  readonly #answers: LastAnswers;
+  readonly answers: HeldAnswers;
   /** Whether the next start loads the bucket, rather than data folders. */
   readonly #needsBucket: boolean;
   /** A cluster that restarts after a crash may not save before this time, in case it is a clone. */
@@ -67,6 +67,7 @@ export class Member {
   #leavingAt = -Infinity;
   #uploadCount = 0;
   #isShared = false;
+  #wasWaitingAlone = false;
   #isStopped = false;
   #health: "current" | "behind" | "aside" | "stranded" = "current";
   /** When the cluster was shut down for a successor, on the monotonic clock. */
@@ -83,7 +84,7 @@ export class Member {
     this.#needsBucket = !buckets.hasDisk || buckets.isLoadForced;
     const mayBeClone = buckets.hasDisk && buckets.firstHead?.isClosed === false;
     this.#maySaveAt = mayBeClone ? runtime.platform.clock.now() + originalMs : -Infinity;
-    this.#answers = new LastAnswers(runtime);
+    this.answers = new HeldAnswers(runtime, buckets, coordinator);
     this.#nodesWithoutBucket = new NodesWithoutBucket(runtime, this.#own.archive.url);
     const { firstHead } = buckets;
     const kept = { generation: firstHead?.generation ?? 0, ...keptRangeOf(firstHead) };
@@ -155,6 +156,18 @@ export class Member {
     const isOverdue = this.status.lagMs > this.#own.everyMs + overdueMs;
     if (isOverdue || this.#silence !== "") void this.#coordinator.standIn();
     this.#logHealth();
+    this.#logWaiting();
+  }
+
+  #logWaiting(): void {
+    const { isWaitingAlone } = this.answers;
+    if (isWaitingAlone && !this.#wasWaitingAlone)
+      this.#runtime.platform.logger.info(
+        "this node is alone and has no data folder, so it answers each change after the next save " +
+          "to its bucket, and saves at most once a second. For faster answers, add --data-dir or more " +
+          "nodes, or set --bucket-every (everyMs) to accept that a crash loses that much",
+      );
+    this.#wasWaitingAlone = isWaitingAlone;
   }
 
   #logHealth(): void {
@@ -173,7 +186,7 @@ export class Member {
     this.#leavingAt = platform.clock.now();
     // The other nodes may not know of the bucket.
     if (this.#nodesWithoutBucket.problem !== "") platform.logger.warn(this.#lag);
-    if (hasCluster() && !this.isShutDown) void this.#answers.run(this.#needsBucket);
+    if (hasCluster() && !this.isShutDown) void this.answers.leave(this.#needsBucket);
   }
 
   get isLingering(): boolean {
@@ -184,7 +197,7 @@ export class Member {
 
   stopped(): void {
     this.#isStopped = true;
-    this.#answers.end("");
+    this.answers.end("");
   }
 
   /** Whether the cluster refuses calls for good, to make way for a successor. */
@@ -298,7 +311,7 @@ export class Member {
     warning.cancel();
     // If the nodes that stay are stranded, they cannot save either.
     if (!isLast) return (await this.#isStillStranded()) ? this.#outcome() : "stay";
-    this.#answers.end(this.#news.end);
+    this.answers.end(this.#news.end);
     return this.#outcome();
   }
 

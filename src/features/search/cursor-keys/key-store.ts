@@ -3,7 +3,6 @@
  * client can call, watch or list it. Disks, backups and buckets keep it like any state.
  */
 import { crdt } from "../../../definition/kinds.ts";
-import { majority } from "../../../model/acks.ts";
 import { entityName } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../../runtime/operations.ts";
@@ -30,14 +29,13 @@ export function exchange(
 }
 
 export function storeOperations(runtime: Runtime): Record<string, TurnOperation> {
-  const { registry, values, store, settings } = runtime;
+  const { registry, values, partitions } = runtime;
   const { resolve } = draftOperation(registry, (draft, turn) => {
-    const { input, address } = turn.request;
+    const { input } = turn.request;
     const [known, proposal] = values.decode(input) as unknown as Offer;
     const { secrets } = (draft as unknown as Draft<typeof shape>).live;
     for (const secret of known) if (!secrets.has(secret)) secrets.add(secret);
     if (secrets.size === 0 && proposal !== null) secrets.add(proposal);
-    turn.acks = store.writesDisks(address) ? "durable" : majority(settings.replicas);
     return [...secrets.values()];
   });
   return {
@@ -45,7 +43,11 @@ export function storeOperations(runtime: Runtime): Record<string, TurnOperation>
       runsOn: "turn",
       resolve: (request) => {
         const operation = resolve(request);
-        return { ...operation, function: { ...operation.function, shape } };
+        // Searches go on while the disks are full. A lost secret only ends the open cursors.
+        const disksFail = partitions.replica(request.address.partition)?.disksFail === true;
+        const acks = disksFail ? "majority" : "kept";
+        const settings = { ...operation.function.settings, acks } as const;
+        return { ...operation, function: { ...operation.function, shape, settings } };
       },
     },
   };
