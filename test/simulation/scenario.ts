@@ -10,7 +10,7 @@ import type { Buggify } from "../../src/runtime/buggify.ts";
 import { seededRandom } from "../../src/platform/seeded-random.ts";
 
 /** Of nodes that write down what they hold. */
-const diskFaults = ["power-cut", "lost-disk", "failed-sync"] as const;
+const diskFaults = ["power-cut", "lost-disk", "failed-sync", "full-disks"] as const;
 const commonFaults = [
   "delay",
   "reset",
@@ -362,7 +362,6 @@ function withDisks(scenario: Scenario): Scenario {
     buggify: coldKeys ? { ...buggify, ...drawEviction(random), ...drawReading(random) } : buggify,
     faults: [...faults, "wipe", "storm", ...diskFaults],
     acksOneShare: 0,
-    acksAllShare: 0,
   };
 }
 

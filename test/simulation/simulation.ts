@@ -221,7 +221,9 @@ class Simulation {
         losesBatch: () => lost.next(),
       },
       logger: (node) => recordingLogger(node, records, () => cluster.time.now),
-      ...(scenario.hasDisks ? { hasDisks: true, acks: "durable" } : {}),
+      hasDisks: scenario.hasDisks,
+      // Most clusters with disks have the default, which must keep as much.
+      ...(scenario.hasDisks && seed % 5 === 0 && { acks: "durable" }),
       auth: scenario.watchedCallCount > 0 ? authByName : undefined,
       ...(scenario.searchCount > 0 && { featureOptions, onStart }),
       coldKeys: scenario.coldKeys,

@@ -237,8 +237,7 @@ export class HeldCuts {
   #confirmTerm(partition: PartitionId, { replica, leadership }: Part): Promise<boolean> {
     if (replica.leadership !== leadership) return Promise.resolve(false);
     return new Promise((resolve) => {
-      // Any number of copies up to a majority counts as a majority.
-      this.#runtime.partitions.confirmTerm(partition, 2, {
+      this.#runtime.partitions.confirmTerm(partition, "majority", {
         confirmed: ({ type }) => resolve(type === "ok"),
       });
     });

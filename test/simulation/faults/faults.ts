@@ -240,6 +240,8 @@ export class Faults {
         return this.#mayLoseDisk() && this.#cutPower(true);
       case "failed-sync":
         return this.#failSync();
+      case "full-disks":
+        return this.#fillDisks();
     }
   }
 
@@ -295,6 +297,8 @@ export class Faults {
       ? undefined
       : this.#createWith;
     this.#ledger.note(`restart ${id}`);
+    // A process that starts on a full disk counts as a lost disk if it dies (rule 30).
+    this.#makeRoom(id);
     this.#ledger.changedAt = this.#ledger.now;
     const join = [...this.#cluster.lives.keys()].filter((other) => other !== id);
     this.#start(id, { join, ...(createWith === undefined ? {} : { createWith }) });
@@ -510,6 +514,27 @@ export class Faults {
   #mayLoseDisk(): boolean {
     const copies = Math.min(this.#scenario.replicas, this.#ledger.members().length);
     return copies >= 3 && !this.counts.has("lost-disk") && this.#health.isPerfect();
+  }
+
+  /** Some disks or all fill up amid calls. Often the power fails before there is room again. */
+  #fillDisks(): boolean {
+    const ledger = this.#ledger;
+    // With a bucket, a power cut after most disks have failed would need an operator.
+    if (this.#scenario.bucket !== undefined) return false;
+    const share = ledger.random() < 0.5 ? 1 : 0.5;
+    const ids = ledger.living().flatMap(({ id }) => (ledger.random() < share ? [id] : []));
+    for (const id of ids) this.#cluster.disks.get(id)!.bytesMax = 0;
+    this.#ambush.call(ledger.pick(this.#ambush.entities), lastCalls.count, lastCalls.withinMs);
+    ledger.temporary(`full disks on ${ids.join(", ")}`, ledger.lasting(500, 8_000), () => {
+      for (const id of ids) this.#makeRoom(id);
+      if (!ledger.isOver && ledger.random() < 0.5) this.#cutPower(false);
+    });
+    return true;
+  }
+
+  #makeRoom(id: NodeId): void {
+    const disk = this.#cluster.disks.get(id);
+    if (disk !== undefined) disk.bytesMax = Infinity;
   }
 
   /** The node has to begin a new log. */

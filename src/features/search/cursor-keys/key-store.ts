@@ -43,9 +43,9 @@ export function storeOperations(runtime: Runtime): Record<string, TurnOperation>
       runsOn: "turn",
       resolve: (request) => {
         const operation = resolve(request);
-        // Searches go on while the disks are full. A lost secret only ends the open cursors.
-        const disksFail = partitions.replica(request.address.partition)?.disksFail === true;
-        const acks = disksFail ? "majority" : "kept";
+        // A search waits neither for full disks nor for a bucket: a lost secret only ends the open cursors.
+        const replica = partitions.replica(request.address.partition);
+        const acks = replica?.hasDisks === true && !replica.disksFail ? "kept" : "majority";
         const settings = { ...operation.function.settings, acks } as const;
         return { ...operation, function: { ...operation.function, shape, settings } };
       },
