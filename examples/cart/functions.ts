@@ -16,7 +16,6 @@ export const shop = defineFunction({
 
 export const cart = defineFunction({
   whenSplit: "serve", // additions merge, so both sides of a split network can take them
-  acks: 2,
   state: { lines: crdt.map(crdt.counter()), visits: crdt.counter() },
   handlers: {
     add(ctx, line: { sku: string; quantity: number }) {

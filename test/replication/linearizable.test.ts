@@ -5,12 +5,12 @@ import type { ProcessId } from "../../src/model/ids.ts";
 import { Mesh, trio } from "./support/mesh.ts";
 
 function fresh(mesh: Mesh, at: ProcessId, token: string): void {
-  const waiter = { acks: 2, token, deadlineAt: mesh.now + 2_000 };
+  const waiter = { acks: "majority" as const, token, deadlineAt: mesh.now + 2_000 };
   mesh.perform(at, mesh.at(at).confirmTerm(waiter, mesh.now));
 }
 
 function plain(mesh: Mesh, at: ProcessId, token: string): void {
-  const waiter = { acks: 2, token, deadlineAt: mesh.now + 2_000 };
+  const waiter = { acks: "majority" as const, token, deadlineAt: mesh.now + 2_000 };
   mesh.perform(at, mesh.at(at).confirm(waiter, mesh.now));
 }
 

@@ -86,7 +86,10 @@ test("an absent process never starts empty (rule 19)", () => {
   mesh.pass(10_000, 100);
   assert.equal(mesh.at(b).role, "absent");
   assert.equal(mesh.at(b).tip(entity, true), undefined);
-  assert.throws(() => mesh.at(b).confirm({ acks: 2, token: 1, deadlineAt: 0 }, 0), LatticeError);
+  assert.throws(
+    () => mesh.at(b).confirm({ acks: "majority", token: 1, deadlineAt: 0 }, 0),
+    LatticeError,
+  );
 });
 
 test("owners of the table are added one at a time and then all rest (rule 13)", () => {
@@ -104,7 +107,7 @@ test("an answer waits for a majority, watchers for the committed part (rules 4 a
   mesh.commit(a, "x");
   assert.deepEqual(mesh.tip(a), ["x"]);
   assert.deepEqual(mesh.committed(a), []);
-  mesh.perform(a, mesh.at(a).confirm({ acks: 2, token: "read", deadlineAt: Infinity }, 0));
+  mesh.perform(a, mesh.at(a).confirm({ acks: "majority", token: "read", deadlineAt: Infinity }, 0));
   assert.equal(mesh.outcomes.size, 0);
   mesh.deliver(({ from, to }) => from === b || to === b);
   assert.deepEqual(mesh.outcomes.get("x"), ok(2));
@@ -113,7 +116,7 @@ test("an answer waits for a majority, watchers for the committed part (rules 4 a
   assert.deepEqual(mesh.committed(b), ["x"]);
 });
 
-test("acks: all waits for every owner, 1 for none, too many say how many copies (rule 5)", () => {
+test("acks: all waits for every owner, 1 for none, too many are never confirmed (rule 5)", () => {
   const { mesh, a, b } = trio();
   mesh.commit(a, "one", { acks: 1 });
   assert.deepEqual(mesh.outcomes.get("one"), ok(1));
@@ -123,7 +126,7 @@ test("acks: all waits for every owner, 1 for none, too many say how many copies 
   assert.equal(mesh.outcomes.has("all"), false);
   mesh.pass(3000);
   assert.deepEqual(mesh.outcomes.get("all"), ok(3));
-  assert.deepEqual(mesh.outcomes.get("nine"), ok(3));
+  assert.equal(mesh.outcomes.has("nine"), false);
 });
 
 test("an answer whose time is up is indeterminate", () => {

@@ -16,7 +16,6 @@ const shop = defineFunction({
 
 const cart = defineFunction({
   whenSplit: "serve",
-  acks: 2,
   state: { lines: crdt.map(crdt.counter()), visits: crdt.counter() },
   handlers: {
     add(ctx, line: { sku: string; quantity: number }) {

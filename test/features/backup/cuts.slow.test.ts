@@ -297,7 +297,7 @@ test("calls go on when the coordinator of a cut dies, and the cut is dropped", a
   void bank.node("c").backups.takeCut();
   await bank.cluster.time.run({ condition: () => pauseCount > 0 });
   const pausedAt = bank.cluster.time.now;
-  await bank.done(bank.account(key).with({ acks: 2 }).add(1));
+  await bank.done(bank.account(key).with({ acks: "majority" }).add(1));
   const waitedMs = bank.cluster.time.now - pausedAt;
   assert.ok(waitedMs >= 100 && waitedMs < 150, String(waitedMs));
   assert.equal(bank.heldBytes, 0);

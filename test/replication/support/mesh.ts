@@ -171,7 +171,7 @@ export class Mesh {
     const replica = this.at(process);
     const tip = replica.tip(entity, true)!;
     const commit = commitThat(says, entity, nextId(replica, tip), incarnation);
-    const waiter = { acks: 2, token: says, deadlineAt: Infinity, ...options };
+    const waiter = { acks: "majority" as const, token: says, deadlineAt: Infinity, ...options };
     this.perform(process, replica.commit(commit, waiter, this.now));
   }
 

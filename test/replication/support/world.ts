@@ -462,7 +462,7 @@ export class World {
     const held = replica.tip(entity, false)?.commits.keys() ?? [];
     const ids = [...held].map((id) => `${entity} ${id}`);
     const token: Token = { type: "read", ids };
-    this.perform(i, replica.confirm({ acks: 2, token, deadlineAt: Infinity }, this.now));
+    this.perform(i, replica.confirm({ acks: "majority", token, deadlineAt: Infinity }, this.now));
     return true;
   }
 
@@ -477,7 +477,10 @@ export class World {
       return of === entity && held?.has(id) !== true;
     });
     const token: Token = { type: "fresh", missed };
-    this.perform(i, replica.confirmTerm({ acks: 2, token, deadlineAt: Infinity }, this.now));
+    this.perform(
+      i,
+      replica.confirmTerm({ acks: "majority", token, deadlineAt: Infinity }, this.now),
+    );
     return true;
   }
 

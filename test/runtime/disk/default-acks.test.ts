@@ -16,6 +16,7 @@ const cart = defineFunction({
   queries: { cents: (ctx) => ctx.state.cents.value },
 });
 const bank = defineFunction({
+  state: {},
   handlers: {
     async pay(ctx, names: readonly string[]) {
       for (const name of names) await ctx.get(account, name).deposit(1);
@@ -66,7 +67,11 @@ for (const [ids, withDisks] of [
 ] as const)
   test(`answered calls survive a power cut of ${ids}, with disks on ${withDisks}`, async () => {
     const { time, client, ann, slowDown, cutPower } = await started([...ids], [...withDisks]);
-    const handles = [ann, ann.with({ acks: "all" }), ann.with({ acks: ids.length > 1 ? 2 : "all" })];
+    const handles = [
+      ann,
+      ann.with({ acks: "all" }),
+      ann.with({ acks: ids.length > 1 ? 2 : "all" }),
+    ];
     for (const handle of [...handles, client.get("cart", "c")]) {
       const before = await time.settled(handle.cents());
       slowDown();
@@ -105,6 +110,9 @@ for (const ids of [["a"], ["a", "b", "c"]])
     await time.sleep(1_000);
     await assert.rejects(time.settled(ann.deposit(1)), { ...refused, message: /full or failing/ });
     await assert.rejects(time.settled(teller.pay(names)), refused);
+    // The keys of other partitions take part only through their disks.
+    const hasty = teller.with({ acks: "majority" });
+    if (ids.length > 1) await assert.rejects(time.settled(hasty.pay(names)), refused);
     assert.equal(await time.settled(teller.total(names)), names.length);
     assert.equal(await time.settled(client.get("account", "nobody").cents()), 0);
   });
@@ -114,7 +122,7 @@ test("the survivor of two nodes answers once the other is forgotten", async () =
   await time.settled(ann.deposit(1));
   cluster.powerOff("b");
   await time.sleep(60_000);
-  cluster.node("a").forget("b");
+  cluster.life("a").node!.forget("b");
   await time.settled(ann.deposit(1));
   assert.equal(await time.settled(ann.cents()), 2);
 });
@@ -125,13 +133,13 @@ test("three copies are refused while an owner with a disk is away", async () => 
   assert.equal((await time.settled(thrice.deposit(1))).copies, 3);
   cluster.powerOff("c");
   await time.sleep(10_000);
-  await assert.rejects(time.settled(thrice.deposit(1)), refused);
+  await assert.rejects(time.settled(thrice.deposit(1)), /3 copies are required, but only 2/);
   assert.equal((await time.settled(thrice.cents())).value, 1);
 });
 
 test("the last node fails its stop if its disk could not be written", async () => {
   const { cluster, time, ann, fill } = await started(["a"]);
-  const node = cluster.node("a");
+  const node = cluster.life("a").node!;
   fill("a");
   await time.settled(ann.with({ acks: "majority" }).deposit(1));
   await time.settled(node.leave());

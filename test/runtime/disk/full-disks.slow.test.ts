@@ -86,7 +86,7 @@ test("one of three comes back on a full disk, and stands in when another one fai
   await restart("a");
   await time.settled(ann.deposit(1));
   cluster.crash("b");
-  const inMemory = ann.with({ acks: 2 });
+  const inMemory = ann.with({ acks: "majority" });
   await time.settled(inMemory.deposit(1));
   assert.equal(await time.settled(inMemory.cents()), 502);
 });

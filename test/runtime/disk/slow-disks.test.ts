@@ -85,7 +85,9 @@ async function started(ids: readonly string[]) {
       for (const disk of cluster.disks.values()) disk.changeDelayMs = delayMs;
     },
     expect: async (done: readonly string[]): Promise<void> => {
-      const found = await forAll((key) => client.get("journal", key).with({ acks: 2 }).done());
+      const found = await forAll((key) =>
+        client.get("journal", key).with({ acks: "majority" }).done(),
+      );
       assert.deepEqual(found, Array(keys.length).fill([...done].sort()));
     },
   };

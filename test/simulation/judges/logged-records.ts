@@ -25,7 +25,7 @@ export function recordingLogger(
     error: (message, fields) => {
       if (message.startsWith("refused a second node")) return;
       // Faults of the run, which the node is right to report.
-      if (message.includes("input/output error") || message.startsWith("the disk hangs")) return;
+      if (/input\/output error|the disk is full|^the disk hangs/.test(message)) return;
       // The invariants S7 and S8 judge whether the node was right to stop.
       if (message.includes("another cluster has taken over")) return;
       // A node that leaves while it is cut off is right to say where its state is.
