@@ -42,7 +42,7 @@ const usage = `Usage: npm run node -- [options]
   --dial FROM=TO    connect to TO where FROM is dialled, as through a proxy; may be given again
   --replicas N      copies of every partition, the same on all nodes (default 3)
   --data-dir FOLDER where it writes down what it holds (default nowhere)
-  --durable         with --data-dir: answer when a majority has a change on disk
+  --durable         refuse calls unless a majority of the owners has a data folder
   --cold-keys       with --data-dir: let idle keys leave memory
   --accept-deploys  run what \`latticework deploy\` sends
   --bucket URL      save the cluster there, and start from it: s3://bucket/prefix or file:///path

@@ -12,7 +12,7 @@ export const profile: Profile = Object.fromEntries(
 const priceSteps = 5_000;
 
 /** @param acks what has a change when it is answered: so many owners, or a majority of the disks */
-export function functionsWith(acks: number | "durable") {
+export function functionsWith(acks: number | "majority" | "durable") {
   const state = { count: crdt.counter() };
   /** What the counter calls from inside its handlers. */
   const ledger = defineFunction({

@@ -23,7 +23,7 @@ type Call = (client: Client<Functions>, key: string) => Promise<unknown>;
 interface Cluster {
   readonly nodeCount: number;
   /** What has a change when it is answered: so many owners, or a majority of the disks. */
-  readonly acks: number | "durable";
+  readonly acks: number | "majority" | "durable";
   /** Copies of every key. */
   readonly replicas: number;
   readonly partitions?: number;
@@ -37,7 +37,7 @@ interface Cluster {
 
 const oneNode: Cluster = { nodeCount: 1, acks: 1, replicas: 3 };
 const threeNodes: Cluster = { nodeCount: 3, acks: 2, replicas: 3 };
-const threeDisks: Cluster = { ...threeNodes, hasDisks: true };
+const threeDisks: Cluster = { ...threeNodes, hasDisks: true, acks: "majority" };
 const grants = [
   { may: "call", functions: "counter" },
   { may: "watch", functions: "counter" },

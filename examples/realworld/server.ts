@@ -19,7 +19,6 @@ const node = await startNode({
   // The functions believe what they are told about the caller, so no client may reach them.
   auth: () => undefined,
   dataDir: DATA_DIR,
-  acks: DATA_DIR === undefined ? undefined : "durable",
   logger: "warn",
 });
 const { fetch } = createApi(createStore(node), tokenSecret);

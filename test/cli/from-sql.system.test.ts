@@ -40,7 +40,7 @@ test(
     const postgres = await startPostgres();
     t.after(() => postgres.end());
     await postgres.query(tables);
-    const node = new CliProcess(["start", "functions.ts", "--port", "0"], { cwd });
+    const node = new CliProcess(["start", "functions.ts", "--in-memory", "--port", "0"], { cwd });
     t.after(() => node.signal("SIGKILL"));
     const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
 

@@ -22,7 +22,7 @@ after(() => {
 
 test("a node runs compiled functions, and hands over when it is told to end", async () => {
   const [file = ""] = await bundle(["examples/cart/functions.ts"]);
-  const node = new CliProcess(["start", file, "--log", "silent"], {
+  const node = new CliProcess(["start", file, "--in-memory", "--log", "silent"], {
     env: { LATTICEWORK_PORT: "0" },
   });
   const [, address = ""] = await node.said(/(ws:\S+) {2}cluster "default"/);
@@ -48,7 +48,7 @@ const phases: readonly (readonly [string, string, readonly string[], RegExp])[] 
 for (const [index, [phase, lines, flags, sign]] of phases.entries()) {
   test(`SIGTERM ends a node while ${phase}, though its module keeps a timer`, async () => {
     const file = await moduleWith(`${index}.mjs`, `setInterval(() => {}, 1000);\n${lines}`);
-    const node = new CliProcess(["start", file, "--port", "0", ...flags]);
+    const node = new CliProcess(["start", file, "--in-memory", "--port", "0", ...flags]);
     await node.said(sign);
     node.signal("SIGTERM");
     assert.equal((await node.ended).how, 0);
@@ -57,7 +57,7 @@ for (const [index, [phase, lines, flags, sign]] of phases.entries()) {
 
 test("SIGTERM ends any command as process 1, as in a container", requires("pidns"), async () => {
   const file = await moduleWith("first.mjs", "");
-  const node = new CliProcess(["start", file, "--port", "0"]);
+  const node = new CliProcess(["start", file, "--in-memory", "--port", "0"]);
   const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
   const words = [program, "watch", "cart/alice", "total", "--node", address];
   const box = spawn("unshare", ["--pid", "--kill-child", process.execPath, ...words]);
@@ -72,9 +72,19 @@ test("SIGTERM ends any command as process 1, as in a container", requires("pidns
 
 test("a node that its cluster has forgotten ends with an error", async () => {
   const file = await moduleWith("forgotten.mjs", "setInterval(() => {}, 1000);");
-  const first = new CliProcess(["start", file, "--port", "0"]);
+  const first = new CliProcess(["start", file, "--in-memory", "--port", "0"]);
   const [, address = ""] = await first.said(/(ws:\S+) {2}cluster/);
-  const second = new CliProcess(["start", file, "--port", "0", "--id", "b", "--join", address]);
+  const second = new CliProcess([
+    "start",
+    file,
+    "--in-memory",
+    "--port",
+    "0",
+    "--id",
+    "b",
+    "--join",
+    address,
+  ]);
   await second.said(/cluster "default"/);
   second.signal("SIGSTOP");
   await first.said(/members: dead/);
@@ -90,7 +100,15 @@ test("a node that its cluster has forgotten ends with an error", async () => {
 });
 
 test("forget --start-empty gives up the partitions that only the lost node had", async () => {
-  const flags = ["start", await moduleWith("lost.mjs", ""), "--port", "0", "--replicas", "1"];
+  const flags = [
+    "start",
+    await moduleWith("lost.mjs", ""),
+    "--in-memory",
+    "--port",
+    "0",
+    "--replicas",
+    "1",
+  ];
   const first = new CliProcess([...flags, "--partitions", "16"]);
   const [, address = ""] = await first.said(/(ws:\S+) {2}cluster/);
   const second = new CliProcess([...flags, "--partitions", "16", "--id", "b", "--join", address]);
@@ -133,9 +151,19 @@ test("forget warns before it may leave a transaction half done", async () => {
     `import { defineFunction, transaction } from "${main.href}";
 export const functions = { desk: defineFunction({ handlers: { pay: transaction(() => 1) } }) };`,
   );
-  const first = new CliProcess(["start", file, "--port", "0"]);
+  const first = new CliProcess(["start", file, "--in-memory", "--port", "0"]);
   const [, address = ""] = await first.said(/(ws:\S+) {2}cluster/);
-  const second = new CliProcess(["start", file, "--port", "0", "--id", "b", "--join", address]);
+  const second = new CliProcess([
+    "start",
+    file,
+    "--in-memory",
+    "--port",
+    "0",
+    "--id",
+    "b",
+    "--join",
+    address,
+  ]);
   await second.said(/cluster "default"/);
   await first.said(/partitions changed hands/);
   second.signal("SIGSTOP");
@@ -153,6 +181,7 @@ test("--allowed-origins admits the pages of those sites only", async () => {
   const node = new CliProcess([
     "start",
     path.join(folder, "origins.mjs"),
+    "--in-memory",
     "--port",
     "0",
     ...origins,
@@ -170,7 +199,7 @@ test("a node runs TypeScript that Node.js cannot load", async () => {
   await moduleWith("shared.mjs", "");
   const file = path.join(folder, "functions.ts");
   writeFileSync(file, 'export * from "./shared";');
-  const node = new CliProcess(["start", file, "--port", "0"]);
+  const node = new CliProcess(["start", file, "--in-memory", "--port", "0"]);
   await node.said(/cluster "default"/);
   node.signal("SIGTERM");
   assert.equal((await node.ended).how, 0);

@@ -54,6 +54,7 @@ export class Project {
   /** Resolves when it is ready. */
   async start(...flags: readonly string[]): Promise<ProjectNode> {
     const words = ["start", "functions.mjs", "--port", "0", "--partitions", "32", ...flags];
+    if (!flags.includes("--data-dir")) words.push("--in-memory");
     const node = new CliProcess(words, { cwd: this.folder, env: this.env });
     this.atEnd(() => (node.signal("SIGKILL"), node.ended));
     const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);

@@ -95,7 +95,8 @@ async function start(t: TestContext, ...flags: readonly string[]): Promise<Start
     LATTICEWORK_SECRET: "only-the-nodes-of-these-tests-know-this-secret",
     NODE_OPTIONS: "--max-old-space-size=512",
   };
-  const node = new CliProcess(["start", file, ...flags], { file: program, env });
+  const storage = flags.includes("--data-dir") ? [] : ["--in-memory"];
+  const node = new CliProcess(["start", file, ...storage, ...flags], { file: program, env });
   t.after(() => (node.signal("SIGKILL"), node.ended));
   const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
   return { process: node, address };
@@ -273,7 +274,16 @@ describe("alone", sideBySide, () => {
   });
 
   test("process 1 of a container ends too", requires("pidns"), async (t) => {
-    const words = [program, "start", file, "--port", "0", "--watchdog", "always-exit"];
+    const words = [
+      program,
+      "start",
+      file,
+      "--in-memory",
+      "--port",
+      "0",
+      "--watchdog",
+      "always-exit",
+    ];
     const box = spawn("unshare", ["--pid", "--kill-child", process.execPath, ...words]);
     t.after(() => box.kill("SIGKILL"));
     const [address = ""] = /ws:\S+/.exec(String(await once(box.stdout, "data"))) ?? [];
@@ -283,7 +293,10 @@ describe("alone", sideBySide, () => {
 
   test("a node whose inspector is open raises no alarm", async (t) => {
     const env = { NODE_OPTIONS: "--inspect=127.0.0.1:0" };
-    const node = new CliProcess(["start", file, "--port", "0"], { file: program, env });
+    const node = new CliProcess(["start", file, "--in-memory", "--port", "0"], {
+      file: program,
+      env,
+    });
     t.after(() => (node.signal("SIGKILL"), node.ended));
     const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
     const signal = newSignal();

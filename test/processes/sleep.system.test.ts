@@ -194,7 +194,7 @@ describe("an idle node", { concurrency: 2 }, () => {
     const project = new Project(t, files);
     const start = async (...flags: string[]) =>
       (await project.run(["start", "functions.mjs", "--port", "0", ...flags])).stderr;
-    assert.match(await start("--idle-exit", "5m"), /would lose all state/);
+    assert.match(await start("--in-memory", "--idle-exit", "5m"), /would lose all state/);
     assert.match(await start(...sleepy, "--min-nodes", "3"), /is for a single node/);
     assert.match(await start("--wake-file", "x"), /needs --idle-exit/);
   });

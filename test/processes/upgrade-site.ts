@@ -124,6 +124,7 @@ export class Site {
     const { hasDisks, hasBucket = false, partitionCount } = this.#options;
     const words = ["start", "functions.mjs", "--id", `n${at}`, "--port", `${this.#ports[at]!}`];
     if (hasDisks) words.push("--data-dir", this.dataDir(at));
+    else if (version === "new") words.push("--in-memory");
     if (hasBucket) words.push("--bucket", this.bucket, "--bucket-every", "3s");
     if (partitionCount !== undefined) words.push("--partitions", `${partitionCount}`);
     if (version !== "prerelease") words.push("--accept-deploys");

@@ -28,7 +28,14 @@ const coldBytesMax = 200;
 
 export async function weighIdleCarts(): Promise<JudgedTarget[]> {
   const node = await launchInspectable(
-    { functions, dataDir: ownFolder(), coldKeys: true, listen: { port: 0 }, logger: "warn" },
+    {
+      functions,
+      dataDir: ownFolder(),
+      acks: 1,
+      coldKeys: true,
+      listen: { port: 0 },
+      logger: "warn",
+    },
     { ways: new Map(), partitionCount: 64 },
   );
   try {

@@ -36,7 +36,7 @@ const costs: ShopReport["costs"] = {};
 process.on("disconnect", () => process.exit());
 
 const sinceStart = startMeter();
-const storage = { dataDir, coldKeys: true, partitions: 128 };
+const storage = { dataDir, acks: 1, coldKeys: true, partitions: 128 };
 const node = await startNode({ functions, ...storage, listen: { port: 0 }, logger: "error" });
 const start = sinceStart();
 const orderAt = (orders: Orders, visit: number) => node.get("order", orderKeyOf(orders, visit));

@@ -138,7 +138,7 @@ function diskTroublesOf({ node, disk }: NodeStatus): readonly Remark[] {
   if (disk?.problem === undefined) return [];
   const advice =
     disk.advice ??
-    "the node retries every few seconds; durable calls are refused while a majority cannot write to disk";
+    "the node retries every few seconds; handlers are refused while a majority cannot write to disk";
   return [{ what: `${node} cannot write to its data directory: ${disk.problem}`, advice }];
 }
 

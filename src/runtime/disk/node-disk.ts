@@ -249,7 +249,7 @@ export class NodeDisk {
     return {
       problem: `the disk hangs: a write to ${this.path} has waited for ${this.#stalledLookCount} s`,
       advice:
-        "check the disk, and stop no other node until it works: durable calls need a majority that can write",
+        "check the disk, and stop no other node until it works: calls need a majority that can write",
     };
   }
 

@@ -132,7 +132,8 @@ class DeedLoad {
       at: `follower-${randomBelow(this.#random, followers)}`,
     };
     const call = { call: name, functionName: "deed", key, operation: "act", input, from };
-    const acks = from === "durable" ? from : undefined;
+    // Calls from disk alternate between the default and "durable", which must keep as much.
+    const acks = from === "memory" ? "majority" : this.#random() < 0.5 ? from : undefined;
     const { timeoutMs } = this.#plan;
     const sentAt = monotonicMs();
     const handle = this.#client.get("deed", key).with({ timeoutMs, acks, reply: "full" });

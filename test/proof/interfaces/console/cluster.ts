@@ -18,7 +18,9 @@ export async function openShop(options: { nodes: number; customers: number; gran
   const start = async (...join: string[]): Promise<string> => {
     const words = ["--id", `node-${nodes.length + 1}`, "--cluster", "shop", "--log", "silent"];
     words.push("--accept-deploys", "--usage-file", devNull);
-    const node = new CliProcess(["start", file, "--port", "0", ...words, ...join], { env });
+    const node = new CliProcess(["start", file, "--in-memory", "--port", "0", ...words, ...join], {
+      env,
+    });
     nodes.push(node);
     return (await node.said(/console +http:(\S+)\/console/))[1]!;
   };
