@@ -80,8 +80,13 @@ export async function openBank(
   }
   function begin(ids: readonly string[], more: Partial<StartOptions> = {}): void {
     const join = ids.length === 1 ? [] : ids;
-    for (const id of ids)
-      cluster.start(id, { join, createWith: ids.length, bucket: prod, ...more });
+    const given = "bucket" in more ? more.bucket : prod;
+    // With an interval, a single node is saved like any cluster, and its answers do not wait.
+    const own = given && {
+      everyMs: 10_000,
+      ...(typeof given === "string" ? { url: given } : given),
+    };
+    for (const id of ids) cluster.start(id, { join, createWith: ids.length, ...more, bucket: own });
   }
   const isReady = (id: string): boolean => cluster.life(id).node?.isReady === true;
 

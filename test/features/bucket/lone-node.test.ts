@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openBank, prod, type account, type Bank } from "./bank.ts";
 
+const byDefault = { bucket: { url: prod, everyMs: undefined } };
+
 async function afterKill(bank: Bank, key: string): Promise<number> {
   bank.kill(["a"]);
   await bank.start(["copy"], { bucket: "s3://simulated/copy", from: prod });
@@ -11,7 +13,7 @@ async function afterKill(bank: Bank, key: string): Promise<number> {
 
 test("a lone node answers after the next save, saves at most once a second, and says so", async () => {
   const bank = await openBank();
-  await bank.start(["a"]);
+  await bank.start(["a"], byDefault);
   const { time } = bank;
   await time.sleep(2_000);
   assert.equal(bank.logs.filter((line) => line.includes("--bucket-every")).length, 1);
@@ -28,7 +30,7 @@ test("a lone node answers after the next save, saves at most once a second, and 
 
 test("an import is saved once whenSaved has resolved", async () => {
   const bank = await openBank();
-  await bank.start(["a"]);
+  await bank.start(["a"], byDefault);
   await bank.time.sleep(2_000);
   const entry = { function: "account", key: "ann", state: { balance: 7 } };
   await bank.time.settled(bank.node().writeState(entry));
@@ -44,7 +46,7 @@ for (const [what, ids, more, acks] of [
 ] as const)
   test(`no answer waits for the bucket if ${what}`, async () => {
     const bank = await openBank();
-    await bank.start(ids, more);
+    await bank.start(ids, { ...byDefault, ...more });
     await bank.time.sleep(3_000);
     const ann = bank.node().get<typeof account>("account", "ann").with({ acks });
     const startedAt = bank.time.now;
@@ -54,7 +56,7 @@ for (const [what, ids, more, acks] of [
 
 test("a call is not answered as done while the bucket cannot be written", async () => {
   const bank = await openBank();
-  await bank.start(["a"]);
+  await bank.start(["a"], byDefault);
   await bank.time.sleep(2_000);
   bank.bucket.isDown = true;
   await assert.rejects(bank.time.settled(bank.get("ann").deposit(1)), { indeterminate: true });

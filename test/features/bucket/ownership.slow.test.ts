@@ -16,7 +16,8 @@ const forced = { bucket: { url: prod, force: true } };
 const older = /is newer than this cluster's data folders.*--bucket-force/;
 
 async function withDisks(ids: readonly string[]): Promise<Bank> {
-  const bank = await openBank({ hasDisks: true });
+  // Calls go on while the disks fail, so that the bucket gets ahead of them.
+  const bank = await openBank({ hasDisks: true, acks: "majority" });
   await bank.start(ids);
   await bank.fund();
   await bank.time.sleep(15_000);

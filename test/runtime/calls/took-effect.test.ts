@@ -69,7 +69,7 @@ async function started() {
   return {
     cluster,
     client,
-    cents: () => time.settled(client.get("account", "ann").cents()),
+    cents: () => time.settled(client.get("account", "ann").with({ acks: "majority" }).cents()),
     errorOf: (call: Promise<unknown>): Promise<LatticeError> =>
       time.settled(
         call.then(

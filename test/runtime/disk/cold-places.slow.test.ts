@@ -14,6 +14,8 @@ import { lowerLimits } from "../../features/bucket/lower-limits.ts";
 
 const keyBytes = 50_000;
 const file = defineFunction({
+  // Its keys change while the disk is full.
+  acks: "majority",
   state: { text: crdt.register(""), note: crdt.register(""), version: crdt.counter() },
   handlers: {
     put: (ctx) => ctx.state.text.set(`text of ${ctx.key}.`.padEnd(keyBytes)),

@@ -10,6 +10,7 @@ import { timing } from "../../../src/replication/timing.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const log = defineFunction({
+  acks: "majority",
   state: { lines: crdt.set<string>() },
   handlers: {
     write(ctx, line: string) {
@@ -31,6 +32,7 @@ const account = defineFunction({
   queries: { balance: (ctx) => ctx.state.cents.value },
 });
 const note = defineFunction({
+  acks: "majority",
   ttlMs: 60_000,
   state: { text: crdt.register("") },
   handlers: {
@@ -206,7 +208,7 @@ test("full disks refuse durable calls before they run; others go on, and so do t
       (thrown: unknown) => thrown,
     ),
   );
-  assert.match((error as LatticeError).message, /fewer than a majority .* can write to a disk/);
+  assert.match((error as LatticeError).message, /too many disks .* are full or failing/);
   assert.equal(await time.settled(client.get("account", "alice").balance()), 5);
   assert.match(cluster.life("a").node?.status().disk?.problem ?? "", /the disk is full/);
   for (const disk of cluster.disks.values()) disk.problem = undefined;

@@ -8,6 +8,8 @@ import { slowTest } from "../../support/is-thorough.ts";
 
 const functions = {
   note: defineFunction({
+    // Its keys change while the disk is full.
+    acks: "majority",
     state: { text: crdt.register(""), visits: crdt.counter() },
     handlers: {
       write: (ctx, text: string) => ctx.state.text.set(text),
