@@ -22,7 +22,11 @@ async function sendCountOf(
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
   const operator = new Operator(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  const cluster = { next: () => operator, look: () => Promise.resolve() } as never;
+  const cluster = {
+    next: () => operator,
+    look: () => Promise.resolve(),
+    whenSaved: () => undefined,
+  } as never;
   const writer = new LineWriter({ cluster, page: "import", refused: () => assert.fail() });
   await writer.write([{ number: 1, text: "{}" }]);
   await writer.end();

@@ -62,6 +62,7 @@ test("strict and watchReads change nothing, and cannot be turned off", () => {
   for (const [wrong, advice] of [
     [() => released.with({ strict: false }), /strict cannot.*whenSplit: "serve"/],
     [() => released.with({ watchReads: false }), /watchReads cannot.*Leave it out/],
+    [() => define({ state, strictAcks: true }), /strictAcks is gone.*give acks the number/],
     [() => define({ state, watchReads: false }), /watchReads cannot.*Leave it out/],
   ] as const)
     refuses(wrong, "invalid_argument", advice);
@@ -158,7 +159,6 @@ test("options with unusable values are refused", () => {
     { acks: 1.5 },
     { acks: 255 },
     { acks: "most" },
-    { strictAcks: true },
     { watchState: "no" },
     { whenSplit: "maybe" },
     { deadlineMs: 0 },

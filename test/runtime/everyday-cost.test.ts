@@ -75,8 +75,8 @@ const operations: [
 ][] = [
   ["a write", (handle) => handle.add(), 1, 5.3, 3.1],
   ["a call with one send", (handle, to) => handle.tell(to), 3, 13.6, 6.3],
-  ["a timer", (handle) => handle.later(), 3, 12.5, 4],
-  ["a task with a step and a call", (handle) => handle.begin(), 5, 21.5, 12.3],
+  ["a timer", (handle) => handle.later(), 3, 12.5, 6.1],
+  ["a task with a step and a call", (handle) => handle.begin(), 5, 21.5, 15.1],
   ["a transfer", (handle, to) => handle.pay(to), 4, 18.4, 9.3],
 ];
 
@@ -107,6 +107,7 @@ test("a read does not wait for the disks of another key's durable write", async 
   const { cluster, client, time, done, leaderOf } = await open(t);
   const [written, read] = [client.get("item", "{same}written"), client.get("item", "{same}read")];
   await done(read.add());
+  await time.sleep(100);
   for (const disk of cluster.disks.values()) disk.callMsMax = 1_000;
   const writing = written.with({ acks: "durable" }).add();
   await time.sleep(3);

@@ -98,8 +98,7 @@ describe("the commits of a task", () => {
     ["one step", (task) => task.step("outside", () => 1), 3],
     ["one step and onEnd", (task) => task.step("outside", () => 1), 4, "add"],
     ["one step and one call", stepAndCall, 5],
-    // Before the first call, an empty position takes the start to the disks.
-    ["two calls", twoCalls, 5],
+    ["two calls", twoCalls, 4],
   ];
   for (const [what, work, positions, onEnd] of cases) {
     it(`take ${positions} positions of the stream for ${what}`, async () => {

@@ -73,7 +73,7 @@ test("an import retries lines while others free their values, and reports a swap
   const refused: number[] = [];
   const pinned = () => ({ status: () => Promise.resolve() });
   const writer = new LineWriter({
-    cluster: { next: () => ({ send, pinned }) } as never,
+    cluster: { next: () => ({ send, pinned }), whenSaved: () => undefined } as never,
     page: "import",
     retriesTaken: true,
     refused: ({ number }) => void refused.push(number),

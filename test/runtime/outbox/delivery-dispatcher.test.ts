@@ -56,6 +56,7 @@ function stage(entity: Entity) {
   const replica = {
     writer: 2,
     serving: "primary",
+    isKept: () => true,
     owners: { processes: ["a", "b", "c"] },
     committedEntity: () => entity,
     tip: () => entity,

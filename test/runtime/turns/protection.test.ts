@@ -244,7 +244,7 @@ test("a call that is cancelled while it waits for copies may still stand", () =>
 });
 
 test("the copies asked for are those of the call, else of the function, else of the cluster", () => {
-  const s = new TurnStage(functions, { acksDefault: 2 });
+  const s = new TurnStage(functions);
   s.call("box/a add", 1);
   s.call("hasty/a add", 1);
   s.call("hasty/a add", 1, { acks: "all" });
@@ -262,7 +262,7 @@ test("a number of copies that cannot be made is refused before the call runs", (
   assert.equal(s.call("strict/a add", 1, { acks: 2 }).end, "2");
   assert.equal(s.call("strict/a add", 1, { acks: "all" }).end, "3");
   assert.equal(s.call("box/a add", 1, { acks: 3 }).end, "unavailable");
-  assert.equal(s.call("strict/a total").end, "3");
+  assert.equal(s.call("box/a total", undefined, { acks: 3 }).end, "0");
   s.store.degraded = true;
   s.store.copiesMax = 1;
   assert.equal(s.call("box/a add", 1, { acks: 2 }).end, "unavailable");
