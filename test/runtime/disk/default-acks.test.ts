@@ -6,13 +6,13 @@ import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const account = defineFunction({
   state: { cents: crdt.counter() },
-  handlers: { deposit: (ctx, cents: number): void => void ctx.state.cents.add(cents) },
+  handlers: { deposit: (ctx, cents: number) => ctx.state.cents.add(cents) },
   queries: { cents: (ctx) => ctx.state.cents.value },
 });
 const cart = defineFunction({
   whenSplit: "serve",
   state: { cents: crdt.counter() },
-  handlers: { deposit: (ctx, cents: number): void => void ctx.state.cents.add(cents) },
+  handlers: { deposit: (ctx, cents: number) => ctx.state.cents.add(cents) },
   queries: { cents: (ctx) => ctx.state.cents.value },
 });
 const bank = defineFunction({
@@ -31,6 +31,7 @@ const bank = defineFunction({
   },
 });
 const functions = { account, cart, bank };
+const abc = ["a", "b", "c"];
 const names = ["ann", "bob", "eve", "joe", "sue"];
 const refused = { code: "unavailable", indeterminate: false };
 
@@ -61,12 +62,12 @@ async function started(ids: readonly string[], withDisks = ids) {
 }
 
 for (const [ids, withDisks] of [
-  ["a", "a"],
-  ["abc", "abc"],
-  ["abc", "ab"],
+  [["a"], ["a"]],
+  [abc, abc],
+  [abc, ["a", "b"]],
 ] as const)
-  test(`answered calls survive a power cut of ${ids}, with disks on ${withDisks}`, async () => {
-    const { time, client, ann, slowDown, cutPower } = await started([...ids], [...withDisks]);
+  test(`answered calls survive a power cut of ${ids.join()}, with disks on ${withDisks.join()}`, async () => {
+    const { time, client, ann, slowDown, cutPower } = await started(ids, withDisks);
     const handles = [
       ann,
       ann.with({ acks: "all" }),
@@ -82,7 +83,7 @@ for (const [ids, withDisks] of [
   });
 
 test("owners without disks answer from memory, also beside one that has a disk", async () => {
-  const { cluster, time, ann } = await started(["a", "b", "c"], ["a"]);
+  const { cluster, time, ann } = await started(abc, ["a"]);
   await time.settled(ann.deposit(1));
   cluster.powerOff("a");
   await time.settled(ann.deposit(1));
@@ -90,7 +91,7 @@ test("owners without disks answer from memory, also beside one that has a disk",
 });
 
 test('"majority" and 1 wait for no disk, but a default query does not show their changes early', async () => {
-  const { time, ann, fill } = await started(["a", "b", "c"]);
+  const { time, ann, fill } = await started(abc);
   fill("a", "b", "c");
   for (const acks of ["majority", 1] as const) await time.settled(ann.with({ acks }).deposit(1));
   assert.equal(await time.settled(ann.with({ acks: "majority" }).cents()), 2);
@@ -99,7 +100,7 @@ test('"majority" and 1 wait for no disk, but a default query does not show their
   assert.equal(await time.settled(ann.cents()), 2);
 });
 
-for (const ids of [["a"], ["a", "b", "c"]])
+for (const ids of [["a"], abc])
   test(`${ids.length} full disks refuse changes, and still show what they hold`, async () => {
     const { time, client, ann, fill } = await started(ids);
     const teller = client.get("bank", "b");
@@ -128,7 +129,7 @@ test("the survivor of two nodes answers once the other is forgotten", async () =
 });
 
 test("three copies are refused while an owner with a disk is away", async () => {
-  const { cluster, time, ann } = await started(["a", "b", "c"]);
+  const { cluster, time, ann } = await started(abc);
   const thrice = ann.with({ acks: 3, reply: "full" });
   assert.equal((await time.settled(thrice.deposit(1))).copies, 3);
   cluster.powerOff("c");
