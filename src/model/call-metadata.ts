@@ -6,8 +6,14 @@
  * All four ways to make a call build their metadata here, so that the compiler makes each handle a
  * new field.
  */
-import { stricterAcks, type Acks, type OwnAcks } from "./acks.ts";
-import type { OwnReadFrom, ReadFrom, WhenSplit } from "./acks.ts";
+import {
+  stricterAcks,
+  type Acks,
+  type OwnAcks,
+  type OwnReadFrom,
+  type ReadFrom,
+  type WhenSplit,
+} from "./acks.ts";
 import type { EntityName } from "./ids.ts";
 import type { HybridTime } from "./time.ts";
 

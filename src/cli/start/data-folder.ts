@@ -13,10 +13,14 @@ const parent = "latticework-data";
  * @throws UsageError if the flags leave open what counts, or the default folder cannot be created
  */
 export async function dataFolderOf(flags: NodeFlags): Promise<string | undefined> {
-  const { dataDir, inMemory, bucket, from, id, port = "" } = flags;
+  const { dataDir, inMemory } = flags;
   if (inMemory === true && dataDir !== undefined)
     throw new UsageError("give either --in-memory or --data-dir (LATTICEWORK_DATA_DIR), not both");
-  if (inMemory === true || dataDir !== undefined) return dataDir;
+  return inMemory === true ? undefined : (dataDir ?? defaultFolderOf(flags));
+}
+
+async function defaultFolderOf(flags: NodeFlags): Promise<string | undefined> {
+  const { bucket, from, id, port = "" } = flags;
   const folder = path.join(parent, `node-${encodeURIComponent(id ?? port)}`);
   if (bucket !== undefined && holdsData(folder)) {
     throw new UsageError(
@@ -25,11 +29,16 @@ export async function dataFolderOf(flags: NodeFlags): Promise<string | undefined
     );
   }
   if (bucket !== undefined || from !== undefined) return undefined;
-  // Nothing tells nodes on free ports apart, so each takes the first folder that is not in use.
-  const isNameless = id === undefined && Number(port) === 0;
+  if (id === undefined && Number(port) === 0) return firstFree(folder);
+  await create(folder);
+  return folder;
+}
+
+/** Nothing tells nodes on free ports apart, so each takes the first folder that is not in use. */
+async function firstFree(folder: string): Promise<string> {
   for (let number = 1; ; number += 1) {
     const candidate = number === 1 ? folder : `${folder}-${number}`;
-    if ((await create(candidate)) === "free" || !isNameless) return candidate;
+    if ((await create(candidate)) === "free") return candidate;
   }
 }
 

@@ -40,7 +40,7 @@ export function refusalTo(
   services: TurnServices,
 ): TurnOutcome | undefined {
   const { request, operation } = turn;
-  if (open.degraded) return degradedRefusal(turn, open);
+  if (open.degraded) return copiesRefusal(turn, open) ?? degradedRefusal(turn);
   if (open.heldBy !== undefined) return undefined;
   const { seen, address } = request;
   if (seen !== undefined && !services.store.hasSeen(address, seen)) {
@@ -64,7 +64,7 @@ function disksRefusal(turn: Turn, { settings }: TurnServices): TurnOutcome {
   return failed(withDetails(error, { retryAfterMs: limits.deadlineMsDefault }));
 }
 
-function degradedRefusal(turn: Turn, open: OpenEntity): TurnOutcome | undefined {
+function degradedRefusal(turn: Turn): TurnOutcome | undefined {
   const { request, operation } = turn;
   const { readFrom, inSession } = request.metadata;
   if (turn.isOwn || readFrom === 1 || operation.isTransaction === true)
@@ -76,14 +76,12 @@ function degradedRefusal(turn: Turn, open: OpenEntity): TurnOutcome | undefined 
   if (whenSplitFor(request.metadata, operation.function.settings.whenSplit) === "refuse") {
     return failed(failures.splitRefused(turn));
   }
-  const refusal = operation.isQuery ? undefined : copiesRefusal(turn, open);
-  if (refusal !== undefined) return refusal;
   return turn.isProtected && !request.degradedAllowed ? failures.degradedOffered : undefined;
 }
 
 function copiesRefusal(turn: Turn, { copiesMax }: OpenEntity): TurnOutcome | undefined {
   const { acks } = turn;
-  if (typeof acks !== "number" || copiesMax >= acks) return undefined;
+  if (typeof acks !== "number" || copiesMax >= acks || turn.operation.isQuery) return undefined;
   return failed(failures.tooFewCopies(turn, copiesMax, acks));
 }
 
