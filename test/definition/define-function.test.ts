@@ -20,7 +20,6 @@ test("a definition is frozen data with its options filled in", () => {
   const definition = defineFunction({ state, handlers, queries: { sum: () => 2 }, acks: "all" });
   assert.deepEqual(definition.settings, {
     acks: "all",
-    strictAcks: false,
     autonomous: false,
     whenSplit: "refuse",
     deadlineMs: 30_000,
@@ -63,6 +62,7 @@ test("strict and watchReads change nothing, and cannot be turned off", () => {
   for (const [wrong, advice] of [
     [() => released.with({ strict: false }), /strict cannot.*whenSplit: "serve"/],
     [() => released.with({ watchReads: false }), /watchReads cannot.*Leave it out/],
+    [() => define({ state, strictAcks: true }), /strictAcks is gone.*give acks the number/],
     [() => define({ state, watchReads: false }), /watchReads cannot.*Leave it out/],
   ] as const)
     refuses(wrong, "invalid_argument", advice);
@@ -76,7 +76,6 @@ test("only a definition that names no state is without one, and has no options a
   assert.equal(isStateless({ state: {} }), false);
   for (const option of [
     { acks: 2 },
-    { strictAcks: false },
     { whenSplit: "serve" },
     { watchState: false },
     { ttlMs: 5 },
@@ -160,7 +159,6 @@ test("options with unusable values are refused", () => {
     { acks: 1.5 },
     { acks: 255 },
     { acks: "most" },
-    { strictAcks: 1 },
     { watchState: "no" },
     { whenSplit: "maybe" },
     { deadlineMs: 0 },

@@ -4,7 +4,6 @@
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
-import { majority } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { jobRememberedMs } from "../../model/job.ts";
@@ -78,7 +77,7 @@ export function numbersOf(part: Uint8Array): number[] {
 export function listOperations(runtime: Runtime): Record<string, TurnOperation> {
   const write = (draft: Draft, turn: Turn): void => {
     const { bytes, ...record } = runtime.values.decode(turn.request.input) as unknown as Part;
-    writing(runtime, draft, turn);
+    writing(draft, turn);
     const outcome = okOutcome(bytes);
     draft.recordResult({ ...record, path: "", received: 0, settled: 0, digest: 0, outcome });
   };
@@ -89,8 +88,8 @@ export function listOperations(runtime: Runtime): Record<string, TurnOperation> 
 }
 
 /** Prepares a turn to store records: it waits for disks if there are any, and leaves its key deleted. */
-export function writing({ store, settings }: Runtime, draft: Draft, turn: Turn): void {
-  turn.acks = store.writesDisks(turn.request.address) ? "durable" : majority(settings.replicas);
+export function writing(draft: Draft, turn: Turn): void {
+  turn.acks = "kept";
   draft.delete();
 }
 

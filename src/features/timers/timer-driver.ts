@@ -7,7 +7,6 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerDone, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
-import { majority } from "../../model/acks.ts";
 import { isOfEarlierRun } from "../../model/earlier-runs.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
@@ -208,10 +207,10 @@ export class TimerDriver {
     fail: (error: LatticeError) => void,
     fire: () => void,
   ): void {
-    const { partitions, platform, settings, defects } = this.#runtime;
+    const { partitions, platform, defects } = this.#runtime;
     if (partitions.replica(address.partition) === undefined) return fire();
     if (partitions.leases.covers(address.partition, platform.clock.now())) return fire();
-    partitions.confirmTerm(address.partition, majority(settings.replicas), {
+    partitions.confirmTerm(address.partition, "majority", {
       confirmed: ({ type }) => {
         if (type !== "ok" || !defects.run(fire))
           fail(new LatticeError("unavailable", "no majority of the owners is reachable"));

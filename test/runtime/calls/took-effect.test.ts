@@ -19,7 +19,6 @@ const account = defineFunction({
 /** Refuses every call, since a single node cannot make two copies. */
 const strict = defineFunction({
   acks: 2,
-  strictAcks: true,
   state: { cents: crdt.counter() },
   handlers: {
     deposit(ctx, cents: number) {
@@ -70,7 +69,7 @@ async function started() {
   return {
     cluster,
     client,
-    cents: () => time.settled(client.get("account", "ann").cents()),
+    cents: () => time.settled(client.get("account", "ann").with({ acks: "majority" }).cents()),
     errorOf: (call: Promise<unknown>): Promise<LatticeError> =>
       time.settled(
         call.then(
