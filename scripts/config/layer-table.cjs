@@ -314,7 +314,6 @@ exports.featureUses = {
   backup: ["timers", "events", "deploy", "search", "tasks", "unique"],
   broadcast: ["watch"],
   bucket: ["backup", "deploy"],
-  connectors: ["events"],
   deploy: ["migration", "search"],
   documents: ["migration"],
   events: ["migration"],
@@ -323,7 +322,7 @@ exports.featureUses = {
   jobs: ["migration"],
   "lost-partitions": ["backup", "bucket", "deploy", "events", "unique"],
   search: ["watch", "migration", "transactions"],
-  tasks: ["timers", "events", "search"],
+  tasks: ["timers", "events", "expiry", "search"],
   transactions: ["events"],
   watch: ["migration"],
 };

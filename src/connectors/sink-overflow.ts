@@ -14,8 +14,6 @@ const empty = {
   bytes: 0,
   /** How many of the oldest rows `resend` has asked for. They wait for room in the queue. */
   dueCount: 0,
-  /** How many rows were dropped for lack of room since the last `resend` or `discard`. */
-  droppedCount: 0,
 };
 
 /** The parentheses keep these fields out of the comparison of nodes (`Registry.summary`). */
@@ -53,22 +51,28 @@ export class Overflow {
   }
 
   markAllDue(): void {
-    this.#totals.set({ ...this.totals, dueCount: this.size, droppedCount: 0 });
+    this.#totals.set({ ...this.totals, dueCount: this.size });
   }
 
   /** Removes and returns the oldest due messages, as many as fit into `roomBytes`. */
   takeDue(roomBytes: number): readonly Queued[] {
-    const { dueCount } = this.totals;
-    const taken = this.#takeWhile((bytes, next) => bytes + next <= roomBytes, dueCount);
-    this.#totals.set({ ...this.totals, dueCount: dueCount - taken.length });
+    const { first, bytes, dueCount } = this.totals;
+    const taken: Queued[] = [];
+    let takenBytes = 0;
+    for (let key = first; key < first + dueCount; key++) {
+      const message = this.#rows.get(key)!;
+      if (takenBytes + message[2] > roomBytes) break;
+      this.#rows.delete(key);
+      taken.push(message);
+      takenBytes += message[2];
+    }
+    const { length } = taken;
+    this.#totals.set({
+      first: first + length,
+      bytes: bytes - takenBytes,
+      dueCount: dueCount - length,
+    });
     return taken;
-  }
-
-  /** Drops the oldest messages to free `wantedBytes`, and returns their number. None may be due. */
-  dropOldest(wantedBytes: number): number {
-    const { length } = this.#takeWhile((bytes) => bytes < wantedBytes, this.size);
-    this.#totals.set({ ...this.totals, droppedCount: this.totals.droppedCount + length });
-    return length;
   }
 
   /** Deletes the messages that are not due, and returns their number. */
@@ -87,23 +91,5 @@ export class Overflow {
     }
     this.#totals.set(totals);
     return size - totals.dueCount;
-  }
-
-  #takeWhile(
-    wants: (takenBytes: number, nextBytes: number) => boolean,
-    countMax: number,
-  ): readonly Queued[] {
-    const { first, bytes } = this.totals;
-    const taken: Queued[] = [];
-    let takenBytes = 0;
-    for (let key = first; key < first + countMax; key++) {
-      const message = this.#rows.get(key)!;
-      if (!wants(takenBytes, message[2])) break;
-      this.#rows.delete(key);
-      taken.push(message);
-      takenBytes += message[2];
-    }
-    this.#totals.set({ ...this.totals, first: first + taken.length, bytes: bytes - takenBytes });
-    return taken;
   }
 }

@@ -198,9 +198,8 @@ export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
     windowSize: concurrency ?? defaultPlaces.windowSize,
     placesMax: concurrency ?? defaultPlaces.placesMax,
   };
-  const followsEvents = (parts.follows?.length ?? 0) > 0;
   const put = (ctx: Context, data: Value = null): void =>
-    enqueue(ctx, idOf(ctx, parts, data as D), data, followsEvents);
+    enqueue(ctx, idOf(ctx, parts, data as D), data);
   const definition = defineFunction({
     state,
     eventsKept: 1_000,
@@ -238,7 +237,7 @@ function idOf<D>(ctx: Context, parts: SinkParts<D>, data: D): string {
   return ctx.callId ?? ctx.trace.traceId + ctx.trace.spanId;
 }
 
-function enqueue(ctx: Context, id: string, data: Value, followsEvents: boolean): void {
+function enqueue(ctx: Context, id: string, data: Value): void {
   const size = portOf(ctx).inputBytes + id.length + entryBytes;
   if (size > queueBytesMax) {
     const most = `${queueBytesMax / 1024} KiB`;
@@ -248,7 +247,7 @@ function enqueue(ctx: Context, id: string, data: Value, followsEvents: boolean):
     );
   }
   checkValue(data, "a sink's message", dataBounds);
-  makeRoom(ctx, size, followsEvents);
+  makeRoom(ctx, size);
   append(ctx, [id, Math.floor(ctx.now()), size, data]);
   if (ctx.state.queue.size === 1) {
     startJob(ctx, 0);
@@ -257,12 +256,8 @@ function enqueue(ctx: Context, id: string, data: Value, followsEvents: boolean):
   report(ctx, 0, []);
 }
 
-/**
- * Makes room for a message of `size` bytes, or fails with `overloaded`. When rejected messages fill
- * the whole key, sends can wait without loss. Events cannot, because their source drops its backlog,
- * so a sink that follows events gives up its oldest rejected messages instead of good ones.
- */
-function makeRoom(ctx: Context, size: number, followsEvents: boolean): void {
+/** Makes room for a message of `size` bytes, or fails with `overloaded`, so that it waits at its sender. */
+function makeRoom(ctx: Context, size: number): void {
   const { bytes, asideBytes } = ctx.state;
   const port = portOf(ctx);
   const overflow = new Overflow(ctx.state);
@@ -270,12 +265,8 @@ function makeRoom(ctx: Context, size: number, followsEvents: boolean): void {
   if (queuedBytes > queueBytesMax || overflow.totals.dueCount > 0)
     port.overloaded("its queue is full");
   if (queuedBytes + asideBytes.value > queueBytesMax) spill(ctx);
-  const excessBytes = queuedBytes + asideBytes.value + overflow.totals.bytes - keyBytesMax;
-  if (excessBytes <= 0) return;
-  if (!followsEvents)
+  if (queuedBytes + asideBytes.value + overflow.totals.bytes > keyBytesMax)
     port.overloaded("messages that were set aside fill its key: call resend or discard");
-  const count = overflow.dropOldest(excessBytes);
-  ctx.log.warn("a full sink has dropped the oldest messages that were set aside", { count });
 }
 
 /** Moves the messages that are set aside in the state to the overflow. */
@@ -499,7 +490,7 @@ function activityOf({ state: { queue, failures, isStopped } }: Context): Connect
 
 function statusOf(ctx: QueryContext<typeof state>): SinkStatus {
   const { queue, problem, aside, asideBytes, "(overflow)": rows, "(totals)": totals } = ctx.state;
-  const { bytes, dueCount, droppedCount } = totals.value;
+  const { bytes, dueCount } = totals.value;
   const lag = queue.size + dueCount;
   const setAside = aside.size + rows.size - dueCount;
   if (setAside === 0) return { lag, problem: problem.value };
@@ -508,7 +499,6 @@ function statusOf(ctx: QueryContext<typeof state>): SinkStatus {
   const problems = [
     problem.value,
     `${messages} set aside until resend or discard, using ${percent} % of the key`,
-    droppedCount === 0 ? "" : `older ones dropped for lack of room: ${droppedCount}`,
   ];
   return { lag, setAside, problem: problems.filter((text) => text !== "").join("; ") };
 }

@@ -21,6 +21,7 @@ import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 import type { Batch, BatchEntry, Loss, SourceAdapter } from "./adapter.ts";
 import { problemOf, within } from "./attempt.ts";
+import { keptOf, messageOf, type KeptMessage } from "./kept-message.ts";
 import { withoutDetails } from "./position.ts";
 
 export interface SourceParts<M, F extends AnyFunction, H extends keyof F["handlers"]> {
@@ -30,7 +31,7 @@ export interface SourceParts<M, F extends AnyFunction, H extends keyof F["handle
   readonly handler: H;
   /**
    * Maps a message to the target key and handler input, or to `undefined` to ignore it. It must be
-   * synchronous and pure. If it throws, the message is rejected and skipped.
+   * synchronous and pure. If it throws, the message is kept as failed work, and the source goes on.
    */
   readonly route: (message: M) => Routed<Arguments<F["handlers"][H]>[0]> | undefined;
   /** One or two sentences that describe the source in tools. */
@@ -63,7 +64,7 @@ export interface SourceStatus {
   readonly resumeAfter?: string;
 }
 
-/** The data of the `rejected` event, which a source emits for a message that it had to skip. */
+/** The data of the `rejected` event, which a source emits for a message that it could not route. */
 export interface Unreadable {
   /** The broker's id of the rejected message. */
   readonly id: string;
@@ -145,7 +146,7 @@ const waitingMax = 64;
 let waitingCount = 0;
 
 const tooManyFailed =
-  "too many of its calls have failed, so it has stopped reading: fix the handler, then run `latticework failed --kind event --retry --all`";
+  "too many of its calls have failed, so it has stopped reading: fix the handler or `route`, then run `latticework failed --kind event --retry --all`";
 
 const where = "defineSource";
 const required = { default: null, got: hidden };
@@ -214,6 +215,7 @@ export function defineSource<M, F extends AnyFunction, H extends keyof F["handle
         const isReading = ctx.state.mode.value === "reading";
         conclude(ctx, isReading ? await readBatch(ctx, parts, false) : undefined);
       }),
+      route: internal((ctx: Context, kept: KeptMessage) => routeAgain(ctx, parts, kept)),
     },
     queries: { status: statusOf },
   });
@@ -375,19 +377,21 @@ async function fetchBatch(
  */
 function pass(ctx: Context, parts: Parts, { entries, position, lag }: Batch<unknown>) {
   const rejections: string[] = [];
-  const port = portOf(ctx);
-  const take = ({ id, message }: BatchEntry<unknown>): boolean => {
+  const take = (entry: BatchEntry<unknown>, at: number): boolean => {
     try {
-      const routed = checkRouted(parts.route(message));
-      return routed === undefined || port.send(parts.to, routed.key, parts.handler, routed.input);
+      return send(ctx, parts, entry.message);
     } catch (thrown) {
+      const { id } = entry;
       const error = problemOf(thrown);
+      const kept = keptOf(parts.from, entry, entries[at - 1]?.position ?? positionOf(ctx));
+      const reason = `the message ${id} could not be routed: ${error}`;
+      if (!portOf(ctx).keepFailed("route", kept, reason)) return false;
       ctx.emit("rejected", { id, error });
       rejections.push(`${id}: ${error}`);
       return true;
     }
   };
-  const fullAt = entries.findIndex((entry) => !take(entry));
+  const fullAt = entries.findIndex((entry, at) => !take(entry, at));
   const takenCount = fullAt < 0 ? entries.length : fullAt;
   const { batchSize } = ctx.state;
   if (fullAt !== 0) moveTo(ctx, fullAt < 0 ? position : entries[fullAt - 1]!.position);
@@ -398,9 +402,23 @@ function pass(ctx: Context, parts: Parts, { entries, position, lag }: Batch<unkn
   ctx.state.rejected.add(rejections.length);
   if (rejections.length > 0) {
     const fields = { count: rejections.length, first: rejections[0] };
-    ctx.log.warn("a source has skipped messages that it cannot route", fields);
+    ctx.log.warn("a source keeps messages that it cannot route as failed work", fields);
   }
   return { takenCount, rejections };
+}
+
+/** Routes a message, and sends its call. Returns false if the outbox is full. */
+function send(ctx: Context, { route, to, handler }: Parts, message: unknown): boolean {
+  const routed = checkRouted(route(message));
+  return routed === undefined || portOf(ctx).send(to, routed.key, handler, routed.input);
+}
+
+/** Runs when a message that could not be routed is retried. If this throws, it is kept again. */
+async function routeAgain(ctx: Context, parts: Parts, kept: KeptMessage): Promise<void> {
+  const message = await within(patienceMs, ctx.signal, (signal) =>
+    messageOf(parts.from, kept, { partition: ctx.key, signal }),
+  );
+  if (!send(ctx, parts, message)) portOf(ctx).overloaded("its outbox is full");
 }
 
 function checkRouted(routed: unknown): Routed<Value | undefined> | undefined {

@@ -30,7 +30,7 @@ export interface ConnectorPort {
    * fit.
    */
   readonly outbox: { readonly count: number; readonly room: number };
-  /** Whether the key keeps so many failed calls that sending more could push some of them out. */
+  /** Whether the key keeps so many failed calls that those of another batch might not fit. */
   readonly isFullOfFailures: boolean;
   /** The size of the running handler's encoded input, in bytes. */
   readonly inputBytes: number;
@@ -41,6 +41,11 @@ export interface ConnectorPort {
    * @throws LatticeError for a key or input that cannot be sent
    */
   send(target: AnyFunction, key: string, handler: string, input: Value | undefined): boolean;
+  /**
+   * Keeps a call to one of the key's own handlers as failed work, without running it.
+   * @returns false if the outbox is full
+   */
+  keepFailed(handler: string, input: Value, message: string): boolean;
   /** Whether a deploy or rollback has replaced the code of the running handler. */
   isOutdated(): boolean;
   /** Refuses the call with `overloaded`, so that its sender retries it later. */

@@ -13,6 +13,8 @@ import { timerDelayMsMax } from "./timers.ts";
 export const expireOperation = "(onExpire)";
 /** The call that is kept for a failed `onExpire`. */
 export const expireAgainOperation = "(onExpire-again)";
+/** Stands before the name of a handler that is to run on the expired state of its key. */
+export const afterExpiryPrefix = "(expired)";
 
 /** Validates the argument of `ctx.expireIn`. @throws LatticeError `invalid_argument` */
 export function checkLifetime(ms: unknown): asserts ms is number {

@@ -22,7 +22,7 @@ export type TaskErrorCause = {
   readonly cause?: TaskErrorCause;
 };
 
-/** A task that has failed within the last week, as listed by `ctx.failedTasks()`. */
+/** A failed task, as listed by `ctx.failedTasks()`. */
 export type FailedTaskView = {
   readonly id: string;
   readonly name: string;

@@ -211,7 +211,7 @@ export interface TaskStarter<T> {
 
 /** What the `ctx` of a query or handler knows of failed tasks. */
 export interface FailedTaskReader {
-  /** Returns this entity's tasks that have failed within the last week, the oldest failure first. */
+  /** Returns this entity's failed tasks, the oldest failure first. */
   readonly failedTasks: () => readonly FailedTaskView[];
 }
 

@@ -29,7 +29,7 @@ export interface EntitySummary {
   readonly isDeleted: boolean;
   /** Whether the entity has sleeping, waiting or failed tasks. */
   readonly hasTasks: boolean;
-  /** Whether the entity keeps failed sends for an operator, or has dropped some. */
+  /** Whether the entity keeps failed sends for an operator. */
   readonly hasFailedSends: boolean;
   readonly hasPendingSends: boolean;
   /** Whether a restore or an import has yet to fill the entity. */
@@ -107,7 +107,8 @@ export function readSummary(view: DataView, at: number): EntitySummary {
     expireAt: view.getFloat64(at + 24, true),
     lapsedAt: isDeleted ? 0 : endedAt,
     wakeAt: view.getFloat64(at + 32, true),
-    reapableAfter: isDeleted ? endedAt : Infinity,
+    // Versions up to 0.8.0 have stored a time even for a key with refused sends.
+    reapableAfter: isDeleted && (bits & flags.hasFailedSends) === 0 ? endedAt : Infinity,
     timerCount: view.getUint16(at + 72, true),
     eventCount: view.getUint32(at + 64, true),
     missedEventCount: view.getUint32(at + 68, true),

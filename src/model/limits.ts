@@ -50,7 +50,8 @@ export const limits = {
   eventsKeptMax: 50_000,
   /**
    * The maximum total size of the events that an entity keeps for readers and lagging subscribers.
-   * Beyond it the oldest are dropped.
+   * Beyond it the oldest are dropped, except those that a declared recipient waits for. Once these
+   * take as much for one function, further events for that function are refused.
    */
   feedBytesMax: 8 * 1024 * 1024,
 
@@ -58,7 +59,7 @@ export const limits = {
    * The maximum number of tasks per entity. `taskRecordsBytesMax` bounds their records together.
    */
   tasksMax: 256,
-  /** How many failed tasks an entity keeps. `failedTasksBytesMax` bounds their total size. */
+  /** An entity with this many failed tasks, or `failedTasksBytesMax` of them, starts no tasks. */
   failedTasksMax: 50_000,
   failedTasksBytesMax: 64 * 1024 * 1024,
 

@@ -62,8 +62,6 @@ export interface NodeStatus {
    * the time of the instant that it was copied from, in milliseconds since the epoch.
    */
   readonly heldAt?: number;
-  /** Present for an hour after this node has dropped events that a follower had not received. */
-  readonly followers?: { readonly problem: string };
   /** Present while keys that this node leads have waited for seconds to finish a transaction. */
   readonly stuckTransactions?: {
     readonly count: number;

@@ -134,10 +134,10 @@ export class Entity implements EntityParts {
 
   /** Drops the parked sends without a commit. Use it only on an entity that was read from a backup. */
   forgetParked(): void {
-    const { entries, failures, parked } = this.outbox;
+    const { entries, oldRefusals, parked } = this.outbox;
     (this as EntityParts).outboxIfAny = Outbox.of(
       [...entries],
-      failures,
+      oldRefusals,
       ParkedSends.none.withLosses(parked.losses),
     );
   }
@@ -451,7 +451,7 @@ export class Entity implements EntityParts {
   mayBeReaped(time: HybridTime): boolean {
     if (!this.dead || this.hybridTime >= time || this.ledgerIfAny !== undefined) return false;
     if (this.feedIfAny !== undefined && new Feed(this.feedIfAny).isNeeded) return false;
-    return !hasSends(this.outbox) && this.postponed === undefined;
+    return this.outbox.count === 0 && !this.hasFailedSends && this.postponed === undefined;
   }
 
   /** Whether any call recorded on this entity may still be retried at the time `watermark`. */
@@ -528,8 +528,7 @@ export class Entity implements EntityParts {
   }
 
   get hasFailedSends(): boolean {
-    const { parked, failures } = this.outbox;
-    return parked.needsOperator || failures.shown.length > 0;
+    return this.outbox.failedCount > 0;
   }
 
   /** A read-only view of the entity's call records, which only commits add to. */
@@ -547,7 +546,7 @@ export class Entity implements EntityParts {
     return this.dedupeIfAny ?? noDedupe;
   }
 
-  /** A read-only view of the entity's outgoing calls, both pending and permanently refused. */
+  /** A read-only view of the entity's outgoing calls, both pending and failed. */
   get outbox(): Pick<
     Outbox,
     | "entries"
@@ -556,7 +555,8 @@ export class Entity implements EntityParts {
     | "loadsBy"
     | "beforeTransaction"
     | "failed"
-    | "failures"
+    | "failedCount"
+    | "oldRefusals"
     | "parked"
     | "getFailed"
     | "bytes"
@@ -588,9 +588,4 @@ function summaryOfFeed(contents: Contents): Partial<EntitySummary> {
     missedEventCount: feed.missedCount,
     oldestEventAt: feed.stampOf(feed.first) ?? Infinity,
   };
-}
-
-/** Whether an outbox has sends that wait for delivery or for an operator. */
-function hasSends({ count, parked }: Entity["outbox"]): boolean {
-  return count > 0 || parked.needsOperator;
 }

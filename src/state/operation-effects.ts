@@ -202,11 +202,11 @@ function performOnEnvelope(
       return;
     case "fail": {
       const { type: _type, ...failed } = operation;
-      outboxOf(parts).fail({ ...failed, hybridTime });
+      outboxOf(parts).addOldRefusal({ ...failed, hybridTime });
       return;
     }
     case "discard":
-      outboxOf(parts).discard(operation.refusals);
+      outboxOf(parts).discardOldRefusals(operation.refusals);
       return;
     case "losses":
       outboxOf(parts).noteLosses(operation);
@@ -234,7 +234,7 @@ function adoptSends(parts: EntityParts, { entries, failed }: OutboxOperation): v
     parts.context.advance(entry.writer, sequenceOfSend(entry));
     outbox.add(entry);
   }
-  for (const send of failed) outbox.fail(send);
+  for (const send of failed) outbox.addOldRefusal(send);
 }
 
 /**

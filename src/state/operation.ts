@@ -8,9 +8,8 @@
 import type { WriterId } from "../model/ids.ts";
 import type { Value } from "../model/value.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
-import type { FailedSend } from "./envelope/failed-sends.ts";
 import type { OutboxEntry } from "./envelope/outbox.ts";
-import type { Losses, SendFailure } from "./envelope/parked-sends.ts";
+import type { FailedSend, Losses, SendFailure } from "./envelope/parked-sends.ts";
 import type { TextEdit } from "./documents/text-edit.ts";
 import type { Seen } from "./crdt/seen.ts";
 import type { SendId, SendRequest, TimedSend } from "./envelope/send.ts";
@@ -148,26 +147,24 @@ export interface ConfirmOperation {
   readonly ids: readonly number[];
 }
 
-/**
- * Keeps a permanently refused send for inspection. A separate `confirm` removes its outbox entry.
- */
+/** Adds one of the `OldRefusals`. Only versions up to 0.8.0 have written this. */
 export interface FailOperation extends SendId, SendRequest {
   readonly type: "fail";
   readonly code: string;
   readonly message: string;
 }
 
-/** Parks a pending send that failed by accident. */
+/** Parks a pending send that has failed for good. */
 export interface ParkOperation extends SendId, SendFailure {
   readonly type: "park";
 }
 
-/** Raises the counts of dropped sends. */
+/** Raises the counts of the sends that earlier versions have dropped. */
 export interface LossesOperation extends Losses {
   readonly type: "losses";
 }
 
-/** Discards refused sends, even if their refusals have not reached this copy yet. */
+/** Discards `OldRefusals`, even if they have not reached this copy yet. */
 export interface DiscardOperation {
   readonly type: "discard";
   readonly refusals: readonly TimedSend[];

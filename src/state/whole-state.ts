@@ -120,11 +120,11 @@ export function wholeEnvelopeOf({
   const [feed, ledger] = [feedIfAny, ledgerIfAny].map(
     (contents) => contents && fieldsOf({ contents, context }, []),
   );
-  const { entries, failures, parked } = outbox;
+  const { entries, oldRefusals, parked } = outbox;
   return {
     records: dedupe.records(),
     entries,
-    failed: failures.shown,
+    failed: oldRefusals.shown,
     parked,
     apart: { ...feed, ...ledger },
   };

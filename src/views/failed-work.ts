@@ -21,10 +21,6 @@ export interface FailedView {
   readonly items: readonly FailedItem[];
   /** The cursor to pass as `after` for the next page. Absent on the last page. */
   readonly next?: string | undefined;
-  /** What was dropped for lack of room: calls in the whole cluster, tasks in the matching keys. */
-  readonly dropped: { readonly calls: number; readonly tasks: number };
-  /** How many older refusals the keys of the whole cluster have dropped. It is absent if there are none. */
-  readonly evictedRefusalCount?: number;
   readonly missingPartitions: number;
   readonly notReported: readonly string[];
   /** The sinks of which some keys could not be read. */
@@ -106,7 +102,7 @@ export function unreadNotes(sinks: readonly string[]): readonly string[] {
 
 /** The footnotes on all that a list leaves out. */
 export function failedNotes(view: FailedView): readonly string[] {
-  const { hiddenCount, dropped, counts, skipsSinks, stalledCount, removedFunctions } = view;
+  const { hiddenCount, counts, skipsSinks, stalledCount, removedFunctions } = view;
   const notes = [
     hiddenCount > 0 &&
       `Not shown: ${counted(hiddenCount, "item")} of keys that you are not allowed to list.`,
@@ -115,18 +111,10 @@ export function failedNotes(view: FailedView): readonly string[] {
       `Not included: the queued messages of ${counted(stalledCount, "sink key")} that cannot publish. latticework status says what to do.`,
     removedFunctions.length > 0 &&
       `No longer defined: ${removedFunctions.join(", ")}. A removed sink's messages are listed once you define it again.`,
-    dropped.calls > 0 &&
-      `Not kept: ${counted(dropped.calls, "failed call")} in the cluster, for lack of room. Discarding all calls acknowledges the loss.`,
-    view.evictedRefusalCount !== undefined && evictedNote(view.evictedRefusalCount),
-    dropped.tasks > 0 && `Not kept: ${counted(dropped.tasks, "failed task")}, for lack of room.`,
     view.items.some(({ kind, code }) => kind !== "task" && code === "handler_error") &&
       "latticework failures shows what the handlers threw most recently.",
     counts.messages > 0 &&
       "A key's messages are retried or discarded together. latticework tail KEY shows why they were rejected.",
   ];
   return [...notes.filter((note) => note !== false), ...gapNotes(view)];
-}
-
-export function evictedNote(count: number): string {
-  return `Not kept: ${counted(count, "older refusal")} so far, since a key keeps only its latest 128.`;
 }

@@ -54,7 +54,7 @@ export function releaseRow(release: ReleaseView, timeText: TimeText): Row {
 }
 
 export function connectorRow({ name, lastError, ...view }: ConnectorView): Row {
-  const { kind, state, lag, passed, rejected, dropped } = view;
+  const { kind, state, lag, passed, rejected } = view;
   const error = printable(lastError);
   return {
     connector: name,
@@ -63,7 +63,6 @@ export function connectorRow({ name, lastError, ...view }: ConnectorView): Row {
     lag,
     passed,
     rejected,
-    dropped,
     "last error": shortened(error, cellCharsMax),
   };
 }

@@ -62,12 +62,7 @@ export function stepRow(step: StepView, timeText: TimeText): Row {
 /** The footnotes that say what a list of tasks leaves out. */
 export function tasksNotes(view: TasksView): readonly string[] {
   const grants = `Not shown: ${counted(view.hiddenCount, "task")} of keys that you are not allowed to list.`;
-  const dropped = `Not shown: ${counted(view.droppedCount, "failed task")} dropped for lack of room.`;
-  return [
-    ...(view.hiddenCount > 0 ? [grants] : []),
-    ...(view.droppedCount > 0 ? [dropped] : []),
-    ...uncoveredNotes(view),
-  ];
+  return [...(view.hiddenCount > 0 ? [grants] : []), ...uncoveredNotes(view)];
 }
 
 /** A footnote that names the nodes whose tasks were not counted. Empty if there are none. */
@@ -104,7 +99,8 @@ export function failedTaskRemarks(
 ): Record<"handled" | "unhandled", readonly Remark[]> {
   const handled = kinds.map((kind) => ({ ...kind, failed: kind.handled ?? 0 }));
   const others = kinds.map((kind) => ({ ...kind, failed: kind.failed - (kind.handled ?? 0) }));
-  const advice = "onEnd has handled them, and they can be retried for a week; to list them";
+  const advice =
+    "onEnd has handled them, and they stay until you retry or discard them; to list them";
   return {
     handled: taskRemarks(handled).map((remark) => ({ ...remark, advice })),
     unhandled: taskRemarks(others),

@@ -20,8 +20,6 @@ export interface TasksView {
   readonly count: number;
   /** The number of tasks omitted because the requester may not list their keys. */
   readonly hiddenCount: number;
-  /** The number of failed tasks that the matching keys have recently dropped for lack of room. */
-  readonly droppedCount: number;
   readonly kinds: readonly TaskKindView[];
   /** The commonest errors of the matching tasks, the most frequent first. */
   readonly errors: readonly CommonErrorView[];

@@ -58,11 +58,9 @@ export interface Overview extends Percentiles {
   readonly deployBuild?: Remark;
   /**
    * The number of permanently refused `ctx.send` calls that nodes report. Such calls do not make
-   * the cluster unhealthy unless some are dropped.
+   * the cluster unhealthy unless they fill their room.
    */
   readonly refusedSendCount: number;
-  /** How many older refusals their keys have dropped. It is absent if there are none. */
-  readonly evictedRefusalCount?: number;
   /** The number of tasks that wait for missing code. */
   readonly stuckTaskCount: number;
   /** The counts of tasks by kind, absent if there are none. Failed ones do not affect `healthy`. */
@@ -116,8 +114,6 @@ export interface ConnectorView {
   readonly lag: number;
   readonly passed: number;
   readonly rejected: number;
-  /** The number of events that a sink has missed because its backlog was full. */
-  readonly dropped: number;
   /** Why the connector is stuck, or else why it rejected a message; "" if neither applies. */
   readonly lastError: string;
 }

@@ -2,7 +2,6 @@
  * `latticework status`: lists the nodes and any problems. Exits with code 5 if there are problems.
  */
 import { bucketFacts, heldRemark } from "../../views/bucket-views.ts";
-import { evictedNote } from "../../views/failed-work.ts";
 import {
   briefNodeRows,
   connectorRow,
@@ -36,8 +35,6 @@ export const run: RunVerb = async (invocation, terminal) => {
     const refused = counted(view.refusedSendCount, "refused send");
     terminal.comment(`${terminal.paint("yellow", "●")} ${refused} to retry or discard`);
   }
-  if (view.evictedRefusalCount !== undefined)
-    terminal.comment(evictedNote(view.evictedRefusalCount));
   const whenHealthy = hasRefused ? "failed" : "top";
   terminal.next([view.healthy ? whenHealthy : "timeline", ...givenNode(invocation)]);
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;

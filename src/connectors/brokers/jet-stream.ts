@@ -3,6 +3,7 @@ import { unescape } from "node:querystring";
 import type * as JetStream from "@nats-io/jetstream";
 import { checkOptions, hidden, invalid, isRecord } from "../../definition/checks/options.ts";
 import type { OutgoingMessage, Rejection, SinkAdapter, SourceAdapter } from "../adapter.ts";
+import { packedBy } from "../kept-message.ts";
 import { Connections } from "./connections.ts";
 import type { JetStreamMessage } from "./jet-stream-message.ts";
 import { JetStreamReader } from "./jet-stream-reader.ts";
@@ -81,6 +82,7 @@ export function jetStream(
     return subject === undefined ? undefined : nameFor(subject, partition);
   };
   return {
+    ...packedBy({ pack, unpack }),
     read: (request) =>
       connections.use(`read ${request.partition}`, request.signal, ({ reader }) =>
         reader.read(filterOf(request.partition), request),
@@ -183,4 +185,15 @@ async function publish(
     }
     throw new Error(`${streamName} has not stored a message on ${subject}`, { cause: error });
   }
+}
+
+type Packed = Pick<JetStreamMessage, "subject" | "sequence" | "headers" | "data">;
+
+function pack({ subject, sequence, headers, data }: JetStreamMessage): Packed {
+  return { subject, sequence, headers, data: new Uint8Array(data) };
+}
+
+function unpack(packed: Packed): JetStreamMessage {
+  const text = (): string => new TextDecoder().decode(packed.data);
+  return { ...packed, text, json: () => JSON.parse(text()) as unknown };
 }

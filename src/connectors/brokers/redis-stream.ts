@@ -12,6 +12,7 @@ import {
   isRecord,
 } from "../../definition/checks/options.ts";
 import type { Batch, Loss, ReadRequest, SinkAdapter, SourceAdapter } from "../adapter.ts";
+import { packedBy } from "../kept-message.ts";
 import { checkPartition, nameByKey, nameFor, urlRule, type NameByKey } from "./options.ts";
 import { RedisConnections, type Client } from "./redis-connections.ts";
 
@@ -82,6 +83,7 @@ export function redisStream(
   };
   const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
   return {
+    ...packedBy({ pack, unpack }),
     async read(request) {
       const { partition, signal } = request;
       // A read that waits blocks its connection.
@@ -155,6 +157,17 @@ function messageOf(stream: string, [id, pairs]: Entry): Required<RedisMessage> {
   // `bytes` is not enumerable, so a route that passes on the whole message sends each field once.
   const message = { id: id.toString(), stream, fields } as Required<RedisMessage>;
   return Object.defineProperty(message, "bytes", { value: bytes });
+}
+
+type Packed = { readonly stream: string; readonly id: string; readonly pairs: Uint8Array[] };
+
+function pack({ stream, id, bytes }: Required<RedisMessage>): Packed {
+  const pairs = Object.entries(bytes).flatMap(([name, value]) => [Buffer.from(name), value]);
+  return { stream, id, pairs: pairs.map((part) => new Uint8Array(part)) };
+}
+
+function unpack({ stream, id, pairs }: Packed): Required<RedisMessage> {
+  return messageOf(stream, [Buffer.from(id), pairs.map((part) => Buffer.from(part))]);
 }
 
 /** Sets a property, also if its name is `__proto__` or the entry has repeated it. */

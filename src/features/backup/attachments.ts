@@ -59,7 +59,7 @@ async function presentAttachments({ caller }: Runtime, name: EntityName): Promis
 function attachmentsOf(entity: Entity): string[] {
   const { timers, expireAt = Infinity, contents } = entity;
   const tasks = StoredTask.all(TaskRecords.of(contents));
-  const failedCount = failedTasksOf(entity, 0).count;
+  const failedCount = failedTasksOf(entity).count;
   const sources = asDict(contents.getHidden(followedField))?.children.keys() ?? [];
   return [
     ...timers.map(timerText),

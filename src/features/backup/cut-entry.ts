@@ -51,8 +51,8 @@ function hasIdempotencyKey({ number }: CallName): boolean {
 
 /** Whether the entity holds anything besides deduplication records. */
 function holdsSomething({ stateBytes, outbox, feedIfAny, ledgerIfAny }: Entity): boolean {
-  if (outbox.parked.needsOperator || ledgerIfAny !== undefined) return true;
-  return stateBytes + outbox.entries.length + outbox.failed.length > 0 || feedIfAny !== undefined;
+  if (outbox.failedCount > 0 || ledgerIfAny !== undefined) return true;
+  return stateBytes + outbox.entries.length > 0 || feedIfAny !== undefined;
 }
 
 /** Whether the entity may call other keys without being called, for example from a timer. */

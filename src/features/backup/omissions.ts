@@ -16,7 +16,7 @@ type Services = Pick<Runtime, "registry" | "expiryNow">;
 /** The tests for each kind of omission, by the name under which the command knows the kind. */
 const kinds = Object.entries<(entity: Entity, services: Services, hasExpired: boolean) => boolean>({
   sends: ({ outboxIfAny }) => outboxIfAny?.entries.some((send) => !carriesEvent(send)) === true,
-  failedSends: ({ outboxIfAny }) => outboxIfAny?.parked.needsOperator === true,
+  failedSends: ({ hasFailedSends }) => hasFailedSends,
   events: ({ outboxIfAny, feedIfAny }) =>
     outboxIfAny?.entries.some(carriesEvent) === true ||
     (feedIfAny !== undefined && !new Feed(feedIfAny).isIdle),
@@ -24,8 +24,7 @@ const kinds = Object.entries<(entity: Entity, services: Services, hasExpired: bo
     !hasExpired && contents.getHidden(followedField) !== undefined,
   tasks: ({ hasTasks, contents }, _, hasExpired) =>
     !hasExpired && hasTasks && StoredTask.all(TaskRecords.of(contents)).length > 0,
-  failedTasks: (entity, { expiryNow }) =>
-    entity.hasFailedTasks && failedTasksOf(entity, expiryNow()).count > 0,
+  failedTasks: (entity) => entity.hasFailedTasks && failedTasksOf(entity).count > 0,
   onExpire: ({ name, lapsedAt }, { registry }, hasExpired) =>
     hasExpired &&
     lapsedAt === 0 &&

@@ -11,7 +11,6 @@ import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { sendsMax } from "../../state/envelope/outbox.ts";
 import { parkedBytesMax } from "../../state/envelope/parked-sends.ts";
-import { eventsFeature } from "../events/feature.ts";
 import { onPrefix } from "../events/messages.ts";
 import { ConnectorBoard, type ConnectorFigures } from "./connector-board.ts";
 
@@ -25,16 +24,11 @@ const metrics = [
   ["connector_lag", "messages that wait to be read or published", "lag"],
   ["connector_failing", "keys that cannot read or publish", "failingCount"],
   ["connector_messages_total", "messages that were read or published", "passed"],
-  ["connector_rejected_total", "messages that were skipped", "rejected"],
-  ["connector_dropped_total", "events that a sink had no room for", "dropped"],
+  ["connector_rejected_total", "messages that could not be routed or published", "rejected"],
 ] as const;
 
 export const connectorsFeature = (runtime: Runtime) => {
-  const board = new ConnectorBoard(
-    runtime.registry,
-    runtime.use(eventsFeature).missedBy,
-    runtime.platform.clock,
-  );
+  const board = new ConnectorBoard(runtime.registry);
   return {
     context: { [portMember]: (turn) => portFor(turn, runtime, board) },
     onPartition: (partition, leads) => {
@@ -69,6 +63,14 @@ function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): Connector
       const request = sendRequestOf(turn, values, call, given);
       if (!draft.canSend(request)) return false;
       draft.send(request);
+      return true;
+    },
+    keepFailed(handler, given, message) {
+      const { functionName, key } = address;
+      const call = { functionName, key, operation: onPrefix + handler };
+      const request = sendRequestOf(turn, values, call, given);
+      if (!draft.canSend(request)) return false;
+      draft.parkUnsent(request, { code: "handler_error", message });
       return true;
     },
     isOutdated() {

@@ -15,6 +15,7 @@ import {
   type Enrolment,
   type Missed,
 } from "./messages.ts";
+import { acceptsLoss } from "./missed-events.ts";
 import { Queues } from "./queues.ts";
 import { gapOf } from "./read.ts";
 import { gapWith, type Recipient, type Route } from "./routes.ts";
@@ -26,6 +27,7 @@ const setAsidePerCommit = 2_048;
 const enrolmentsPerCommit = 128;
 
 export class Delivery {
+  hasSent = false;
   readonly #turn: Turn;
   readonly #services: EventServices;
   readonly #route: Route;
@@ -140,14 +142,15 @@ export class Delivery {
 
   /**
    * Lets a key continue after it has missed events: with a gap event in place of its queue if it is
-   * a recipient of that event, and otherwise with the rest of its queue.
+   * a recipient of that event, and otherwise with the rest of its queue. If its function does not
+   * follow `gap`, it waits for `reportMissed`.
    */
   #closeGap(target: EntityName): void {
     const { feed } = this.#draft;
     const { values } = this.#services;
     const [route, queues] = [this.#route, this.#queues];
+    if (!acceptsLoss(feed, route, this.#services)) return;
     if (this.#turn.request.address.functionName === relayFunction) return this.#askForGap(target);
-    if (!route.hearsGaps) return queues.setMissed(target, 0);
     // The state includes every event, so none may be passed to the key afterwards.
     if (feed.hasUnplaced || feed.cursors.get(route.follower)!.next < feed.next) return;
     const gap = gapWith(values.encode(gapOf(this.#turn, queues.lagOf(target), values)));
@@ -160,8 +163,7 @@ export class Delivery {
 
   /** Asks a relay's source for a gap event, because only the source has the state. */
   #askForGap(target: EntityName): void {
-    const source = this.#draft.feed.get(tables.source, "") as EntityName | undefined;
-    if (source === undefined) return this.#queues.setMissed(target, 0);
+    const source = this.#draft.feed.get(tables.source, "") as EntityName;
     const { key } = this.#turn.request.address;
     const input = this.#services.values.encode([key, target] satisfies Missed);
     if (this.#send({ ...splitEntityName(source), operation: missedOperation, input }))
@@ -171,11 +173,13 @@ export class Delivery {
   /**
    * Moves a follower past events that were dropped before it got them. If the follower handles gap
    * events (notices of missed events), it gets one such notice instead of its whole backlog.
+   * Otherwise it waits for `reportMissed`.
    */
   #skip(from: number): boolean {
     const { feed } = this.#draft;
     const { follower, hearsGaps } = this.#route;
     const { values } = this.#services;
+    if (!acceptsLoss(feed, this.#route, this.#services)) return false;
     // A gap carries the state as of the last event, so it must not include a handler's changes.
     if (hearsGaps && (!this.#turn.operation.isInternal || feed.hasUnplaced)) return false;
     const missed = feed.next - from;
@@ -193,6 +197,7 @@ export class Delivery {
       this.#draft.send(call);
       this.#window.add(call);
     }
+    this.hasSent = true;
     return true;
   }
 }

@@ -1,19 +1,22 @@
 /** Events: `ctx.emit`, `ctx.follow`, `follows` and their readers. */
+import { LedKeys } from "../../model/led-keys.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
+import type { FillingRoom } from "../../runtime/outbox/failed-room.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import { Feed } from "../../state/envelope/feed.ts";
+import { fillingBacklogs } from "./backlog.ts";
 import { eventMembers } from "./context.ts";
 import { EventCounts } from "./count-events.ts";
 import { FeedDriver } from "./feed-driver.ts";
-import { MissedEvents } from "./missed-events.ts";
 import { eventOperations, unwrapEvent } from "./operations.ts";
 import { pump } from "./pump.ts";
 import { earliestTrimAt } from "./retention.ts";
 import type { EventServices, KeepRule, OutputReader } from "./services.ts";
 
 interface EventHooks extends Hooks {
-  /** How many events each following function has missed since the node started. */
-  readonly missedBy: ReadonlyMap<string, number>;
+  /** The backlogs of the keys that this node leads which take much of their room. */
+  readonly fillingRooms: () => FillingRoom[];
   readonly addKeepRule: (rule: KeepRule) => void;
   readonly setOutputReader: (read: OutputReader) => void;
   /** Returns the `ctx.emit` function of a turn. */
@@ -21,8 +24,8 @@ interface EventHooks extends Hooks {
 }
 
 export const eventsFeature = (runtime: Runtime) => {
-  const missed = new MissedEvents(runtime.platform);
-  const services: EventServices = { ...runtime, keepRules: [], missed };
+  const filling = new LedKeys<readonly FillingRoom[]>();
+  const services: EventServices = { ...runtime, keepRules: [] };
   const driver = new FeedDriver(runtime, services);
   const counts = new EventCounts(runtime);
   const context = eventMembers(services);
@@ -30,7 +33,7 @@ export const eventsFeature = (runtime: Runtime) => {
     addKeepRule: (rule) => void services.keepRules.push(rule),
     setOutputReader: (read) => void (services.readTaskOutput = read),
     emitOf: context.emit,
-    missedBy: missed.byFollower,
+    fillingRooms: () => [...filling.values()].flat(),
     context,
     operations: eventOperations(services),
     beforeHandler: (turn) => {
@@ -42,10 +45,16 @@ export const eventsFeature = (runtime: Runtime) => {
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;
       counts.committed(partition, entity);
-      if (entity.feedIfAny !== undefined && !runtime.isHeld()) driver.changed(entity.name);
+      const { name, feedIfAny } = entity;
+      if (feedIfAny === undefined) return;
+      const rooms = fillingBacklogs(name, new Feed(feedIfAny));
+      if (rooms.length > 0) filling.set(partition, name, rooms);
+      else filling.delete(partition, name);
+      if (!runtime.isHeld()) driver.changed(name);
     },
     onPartition: (partition, leads) => {
       counts.reset(partition);
+      if (!leads) filling.take(partition);
       if (!leads) driver.partitionEnded(partition);
     },
     onDormant: (partition, name, summary, isDormant) => {
@@ -54,10 +63,6 @@ export const eventsFeature = (runtime: Runtime) => {
       if (isDormant) driver.forget(partition, name);
     },
     upkeepAt: (name, summary) => earliestTrimAt(name, summary, services),
-    status: () => {
-      const { problem } = missed;
-      return problem === undefined ? {} : { followers: { problem } };
-    },
     pendingWork: (goal) =>
       goal !== "leave" && driver.busyCount > 0 ? "passes events on" : undefined,
     stats: (names) => {

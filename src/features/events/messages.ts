@@ -112,6 +112,20 @@ export type Reroute = readonly [
   data: Uint8Array,
 ];
 
+/**
+ * The failed call that stands for the events which a follower has missed. It is never delivered
+ * successfully, because the events are gone.
+ */
+export const missedEventsOperation = "(missed-events)";
+export type MissedEvents = {
+  /** The key that has missed them, or its function if that cannot be told. */
+  readonly follower: string;
+  readonly source: EntityName;
+  readonly count: number;
+  /** They were all emitted up to this time, in milliseconds since the epoch. */
+  readonly until: number;
+};
+
 /** The names of the tables that an event feed stores. */
 export const tables = {
   /**
@@ -130,6 +144,8 @@ export const tables = {
   members: "members",
   /** A relay's table with the name of its source, once it has set events aside. */
   source: "source",
+  /** A source's table with the size of each function's backlog (`backlog.ts`). */
+  backlogs: "backlogs",
   /** The tables of `Queues`. */
   queues: (follower: string) => `queues ${follower}`,
   pages: (follower: string) => `pages ${follower}`,

@@ -31,6 +31,7 @@ import {
   type Relayed,
   type Vacant,
 } from "./messages.ts";
+import { refuseRetry } from "./missed-events.ts";
 import { Queues } from "./queues.ts";
 import { gapOf, readEvents } from "./read.ts";
 import { restoreMember } from "./resubscribe.ts";
@@ -68,6 +69,7 @@ export function eventOperations(services: EventServices): Record<string, Interna
     [messages.vacantOperation]: step(vacant),
     [messages.relayOperation]: step(relay),
     [messages.missedOperation]: step(answerMissed),
+    [messages.missedEventsOperation]: step(refuseRetry),
     [messages.rerouteOperation]: step(reroute),
     [messages.gapOperation]: step(passGap),
     [eventsOperation]: {

@@ -8,8 +8,10 @@ import { limits } from "../../model/limits.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Feed } from "../../state/envelope/feed.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import { checkBacklogs, reviewBacklogs } from "./backlog.ts";
 import { canCatchUp, Delivery } from "./delivery.ts";
 import { followCall, followOf, tables } from "./messages.ts";
+import { hasUnreported, reportMissed } from "./missed-events.ts";
 import { Queues } from "./queues.ts";
 import { trim } from "./retention.ts";
 import { routesOf, type Route } from "./routes.ts";
@@ -20,12 +22,14 @@ import { Window } from "./window.ts";
  * Appends a turn's events to the feed, forwards what fits into the outbox, and drops old events. It
  * runs just before the commit.
  * @param catchesUp whether to visit the keys that are behind, which only the feed driver's turns do
+ * @throws LatticeError `overloaded` if the turn's events would add to a full backlog
  */
 export function pump(turn: Turn, services: EventServices, catchesUp: boolean): void {
   const draft = turn.draft!;
   const { feed, emitted } = draft;
   const routes = draft.isFork ? [] : routesOf(turn.request.address, services);
   for (const { follower } of routes) feed.addCursor(follower);
+  checkBacklogs(turn, routes);
   if (!draft.isFork) feed.place(draft.hybridTime, limits.emittedBytesMax);
   const mustWait = draft.isFork || feed.hasUnplaced;
   for (const [index, event] of emitted.entries()) {
@@ -33,14 +37,18 @@ export function pump(turn: Turn, services: EventServices, catchesUp: boolean): v
     else feed.append(event);
   }
   if (draft.isFork) return;
+  if (catchesUp) reportMissed(turn, routes, services);
+  const served: string[] = [];
   for (const route of routes) {
     const window = Window.ofFollower(draft.entity, route.follower, routes.length, services);
     const delivery = new Delivery(turn, services, route, window);
     delivery.advance();
     if (catchesUp) delivery.catchUp();
+    if (delivery.hasSent) served.push(route.follower);
   }
   tellSources(turn, services);
   trim(turn, routes, services);
+  reviewBacklogs(feed, routes, served);
 }
 
 /** Whether an entity's feed has pending work that an extra commit could do now. */
@@ -53,6 +61,7 @@ export function needsPump(
   if (feed.hasUnplaced) return true;
   if (!feed.isNeeded) return false;
   if (!feed.isEmpty(tables.untold) && Window.toSources(entity, services).isHalfEmpty) return true;
+  if (routes.some((route) => hasUnreported(feed, route, services))) return true;
   return routes.some(({ follower, isQuarantined }) => {
     if (isQuarantined) return false;
     const window = Window.ofFollower(entity, follower, routes.length, services);

@@ -36,6 +36,10 @@ export class Queues {
     return this.#feed.sizeOf(this.#heads);
   }
 
+  get isEmpty(): boolean {
+    return this.#feed.isEmpty(this.#heads);
+  }
+
   get isFull(): boolean {
     return this.#feed.sizeOf(this.#pages) * runsPerPage >= queuedRunsMax;
   }
@@ -101,8 +105,8 @@ export class Queues {
     if (others.length === 0) this.#setHead(target, [first + 1, ...head]);
   }
 
-  /** Drops a key's events with numbers below `end`, notes them as missed, and returns how many. */
-  dropBelow(target: EntityName, end: number): number {
+  /** Drops a key's events with numbers below `end`, and notes them as missed. */
+  dropBelow(target: EntityName, end: number): void {
     let dropped = 0;
     for (let run = this.peek(target); run && run[1] < end; run = this.peek(target)) {
       const count = Math.min(run[2], end - run[1]);
@@ -110,7 +114,19 @@ export class Queues {
       dropped += count;
     }
     if (dropped > 0) this.setMissed(target, this.missedBy(target) + dropped);
-    return dropped;
+  }
+
+  /** Adds the numbers of the events in a key's queue to a set, and returns the size of the queue itself. */
+  gather(target: EntityName, numbers: Set<number>): number {
+    const [first, last] = this.#head(target);
+    let bytes = 0;
+    for (let page = first; page <= last; page++) {
+      const runs = this.#page(target, page);
+      bytes += pageBytes(target, runs);
+      for (const [, number, count] of runs)
+        for (let index = 0; index < count; index++) numbers.add(number + index);
+    }
+    return bytes;
   }
 
   /** The number of events that a key has not received, dropped or not. It reads the whole queue. */

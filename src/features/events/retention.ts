@@ -7,6 +7,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Feed } from "../../state/envelope/feed.ts";
 import { TaskRecords } from "../../state/envelope/task-records.ts";
+import { feedBytesMaxOf, mayMiss, measureBacklogs } from "./backlog.ts";
 import { relayFunction, tables } from "./messages.ts";
 import { Queues } from "./queues.ts";
 import type { Route } from "./routes.ts";
@@ -33,7 +34,7 @@ export function trim(turn: Turn, routes: readonly Route[], services: EventServic
   }
   const until = keptUntil(feed, turn.operation.function, () => draft.taskRecords, services);
   while (until(feed.first) < hybridTime) feed.dropFirst();
-  if (feed.totalBytes > limits.feedBytesMax) makeRoom(turn, services);
+  if (feed.totalBytes > feedBytesMaxOf(feed)) makeRoom(feed, routes);
 }
 
 /** The time after which `trim` has work, unless the entity changes before. */
@@ -97,16 +98,15 @@ function forget(feed: Feed, follower: string): void {
   feed.remove(tables.gaps, follower);
 }
 
-/** Drops the oldest events of a full feed, and counts them for those who have not received them. */
-function makeRoom({ draft, name }: Turn, { missed }: EventServices): void {
-  const { feed } = draft!;
-  const { first } = feed;
-  const end = feed.shrinkTo(limits.feedBytesMax - (feed.asideBytes > 0 ? freedBytes : 0));
-  for (const [follower, { next }] of feed.cursors) {
-    missed.add(name, follower, feed.first - Math.max(first, next));
+/** Drops the oldest events of a full feed that are in no backlog, and counts them for those who miss them. */
+function makeRoom(feed: Feed, routes: readonly Route[]): void {
+  const held = measureBacklogs(feed, routes);
+  const isCostly = feed.asideBytes > 0 || held.from < feed.next;
+  const end = feed.shrinkTo(feedBytesMaxOf(feed) - (isCostly ? freedBytes : 0), held);
+  for (const follower of end > 0 ? feed.cursors.keys() : []) {
+    const route = routes.find((each) => each.follower === follower);
     const queues = new Queues(feed, follower);
-    for (const target of end > 0 ? queues.targets() : []) {
-      missed.add(name, follower, queues.dropBelow(target, end), target);
-    }
+    for (const target of queues.targets())
+      if (mayMiss(route, target)) queues.dropBelow(target, end);
   }
 }

@@ -19,6 +19,8 @@ export interface Route {
   /** The name of the function that receives the events. */
   readonly follower: string;
   readonly hearsGaps: boolean;
+  /** The types of the events that are kept until their recipients have them, however long that takes. */
+  readonly heldTypes: readonly string[];
   /** Whether the code that chooses the recipients is quarantined, so the events must wait. */
   readonly isQuarantined: boolean;
   /**
@@ -65,10 +67,13 @@ function sourceRoute(
       }
     }
   };
+  const hearsGaps = subscriptions.some(isOfGap);
+  const declared = subscriptions.filter(({ recipients }) => recipients !== undefined);
   return {
     follower,
     isQuarantined: userCode.refusal(site) !== undefined,
-    hearsGaps: subscriptions.some(({ event }) => event.name === gapEvent),
+    hearsGaps,
+    heldTypes: hearsGaps ? [] : declared.map(({ event }) => event.name),
     recipients(feed, event) {
       const all = new Map<string, Recipient>();
       for (const subscription of subscriptions) {
@@ -101,6 +106,10 @@ function sourceRoute(
       return { ...direct, operation: messages.relayOperation, input };
     },
   };
+}
+
+export function isOfGap({ event }: Subscription): boolean {
+  return event.name === gapEvent;
 }
 
 /** Makes the event that tells a follower of those that it has missed. */
@@ -161,6 +170,7 @@ function relayRoute(relay: EntityAddress, { values }: RouteServices): Route {
   return {
     follower,
     hearsGaps: false,
+    heldTypes: [],
     isQuarantined: false,
     recipients(feed, event) {
       const [, , number] = values.decode(event.data) as Relayed;

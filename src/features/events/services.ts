@@ -6,11 +6,9 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
-import type { MissedEvents } from "./missed-events.ts";
 
 export interface EventServices extends TurnServices, Pick<Runtime, "buggify" | "routes"> {
   readonly keepRules: KeepRule[];
-  readonly missed: MissedEvents;
   readTaskOutput?: OutputReader;
 }
 

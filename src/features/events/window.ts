@@ -1,5 +1,5 @@
 /** Flow control: how many calls with events may wait in an outbox, and for which keys. */
-import { entityName, type EntityName } from "../../model/ids.ts";
+import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Entity } from "../../state/entity.ts";
 import { outboxBytesMax, sendBytes, type SendLoad } from "../../state/envelope/outbox.ts";
 import { carriesEvent, eventCallsMax } from "../../state/envelope/feed.ts";
@@ -61,8 +61,13 @@ export class Window {
     return this.#load.count <= this.#max.count / 2 && this.#load.bytes <= this.#max.bytes / 2;
   }
 
-  /** Whether the calls to a key take less than `fraction` of that key's share. */
+  /**
+   * Whether the calls to a key take less than `fraction` of that key's share, and there is room to
+   * keep another one if it fails.
+   */
   admits(target: EntityName, fraction = 1): boolean {
+    const { parked } = this.#outbox;
+    if (parked.bytes > 0 && parked.isFullFor(splitEntityName(target).functionName)) return false;
     const own = this.#loadOf(target);
     const isBelow = (measure: keyof SendLoad): boolean =>
       own[measure] < (this.#max[measure] / 2 - this.#load[measure]) * keyShare * fraction;

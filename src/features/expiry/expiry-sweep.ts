@@ -19,7 +19,7 @@ import { hybridTimeToMs } from "../../model/time.ts";
 import { sliceKeys } from "../../runtime/scheduler/walk-keys.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import { awaitsRetry } from "./failed-expiry.ts";
+import { hasWorkLeft } from "./failed-expiry.ts";
 
 /** How long expired entities are kept. */
 const lapsedKeptMs = 24 * 60 * 60 * 1_000;
@@ -176,7 +176,7 @@ export class ExpirySweep {
     // A call may recreate the entity before this turn runs.
     const change = (draft: Draft): void => {
       if (end !== undefined) draft.take(end, now);
-      else if (draft.lapsedAt === lapsedAt && !awaitsRetry(draft.entity)) draft.delete();
+      else if (draft.lapsedAt === lapsedAt && !hasWorkLeft(draft.entity)) draft.delete();
     };
     turns.runInternal(addresses.ofName(entity.name), change, (outcome) => {
       this.#ended(partition, outcome);

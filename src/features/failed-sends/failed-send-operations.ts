@@ -94,6 +94,6 @@ function failedSend({ outbox }: Draft, turn: Turn, id: unknown): SendId {
   throw turnError(
     turn,
     "not_found",
-    `there is no failed send ${name}: it was redelivered or discarded, or newer ones have replaced it`,
+    `there is no failed send ${name}: it was redelivered or discarded`,
   );
 }

@@ -6,7 +6,7 @@ import { errorCodes, LatticeError } from "../../model/error.ts";
 import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
-import type { FailedSend as KeptSend } from "../../state/envelope/failed-sends.ts";
+import type { FailedSend as KeptSend } from "../../state/envelope/parked-sends.ts";
 import { eachFailed } from "../../state/envelope/outbox.ts";
 import { bySendingOrder } from "../../state/envelope/send.ts";
 import type { FailedSend, FailedSendFilter } from "./failed-send.ts";

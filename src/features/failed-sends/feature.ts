@@ -20,8 +20,6 @@ import { resolveBatch, resolveBatchOperation } from "./resolve-batch.ts";
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
     refusedCount(): number;
-    lostSendCount(): number;
-    evictedRefusalCount(): number;
   }
 }
 
@@ -47,24 +45,12 @@ export const failedSendsFeature = (runtime: Runtime) => {
     upkeepAt: (_, { hasFailedSends }) => (hasFailedSends ? -Infinity : Infinity),
     reports: {
       refusedCount: () => index.count,
-      lostSendCount: () => index.lostCount,
-      evictedRefusalCount: () => index.evictedCount,
     },
     metrics: () => [
       {
         name: "refused_sends",
         help: "Failed sends that are kept for redelivery.",
         value: index.count,
-      },
-      {
-        name: "refused_sends_dropped",
-        help: "Failed sends that were dropped for lack of room, until an operator acknowledges them.",
-        value: index.lostCount,
-      },
-      {
-        name: "refused_sends_evicted",
-        help: "Sends refused with ctx.fail that newer refusals have displaced, while their keys list any.",
-        value: index.evictedCount,
       },
     ],
   } satisfies Hooks & { index: FailedSendIndex };

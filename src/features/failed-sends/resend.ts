@@ -11,7 +11,7 @@ import { draftOperation, type TurnOperation } from "../../runtime/operations.ts"
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { FailedSend } from "../../state/envelope/failed-sends.ts";
+import type { FailedSend } from "../../state/envelope/parked-sends.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 
 /** The operation that announces a retry. */

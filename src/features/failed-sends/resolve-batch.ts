@@ -8,7 +8,7 @@ import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { announceOperation, resend, sendsOfRetry } from "./resend.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { FailedSend } from "../../state/envelope/failed-sends.ts";
+import type { FailedSend } from "../../state/envelope/parked-sends.ts";
 import { eachFailed, outboxBytesMax, sendBytes, sendsMax } from "../../state/envelope/outbox.ts";
 import { bySendingOrder, type SendRequest } from "../../state/envelope/send.ts";
 import { matchesSend, type SendFilter } from "./send-filter.ts";
@@ -56,7 +56,6 @@ function resolveOldest(draft: Draft, request: BatchRequest): BatchResult {
   let needForceCount = 0;
   const isWanted = (send: FailedSend): boolean =>
     (send.failedAt ?? send.hybridTime) <= until && (!filter || matchesSend(filter, name, send));
-  if (isDiscard && !filter) acknowledgeLosses(draft);
   for (const send of eachFailed(outbox, bySendingOrder)) {
     if (!isWanted(send)) continue;
     if (request.action === "redeliver" && isOfEarlierRun(send)) {
@@ -86,11 +85,6 @@ function admission(draft: Draft): (sends: readonly SendRequest[]) => boolean {
     for (const send of sends) bytesLeft -= sendBytes(send);
     return fits;
   };
-}
-
-function acknowledgeLosses(draft: Draft): void {
-  const { lostCount, losses } = draft.outbox.parked;
-  if (lostCount > 0) draft.noteLosses({ total: losses.total, acknowledged: losses.total });
 }
 
 function originOf({ operation, wasParked }: SendRequest): string {

@@ -1,9 +1,15 @@
 /** Tells sends, events and timers apart, which are all kept as failed sends, and selects among them. */
-import { expireAgainOperation } from "../../definition/expiry.ts";
+import { afterExpiryPrefix, expireAgainOperation } from "../../definition/expiry.ts";
 import { entityName, type EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
-import type { FailedSend } from "../../state/envelope/failed-sends.ts";
-import { heardPrefix, onPrefix, relayOperation, rerouteOperation } from "../events/messages.ts";
+import type { FailedSend } from "../../state/envelope/parked-sends.ts";
+import {
+  heardPrefix,
+  missedEventsOperation,
+  onPrefix,
+  relayOperation,
+  rerouteOperation,
+} from "../events/messages.ts";
 
 export type SendKind = "send" | "event" | "timer";
 
@@ -28,22 +34,28 @@ export function matchesSend(
 }
 
 export function kindOf(sender: EntityName, send: FailedSend): SendKind {
-  // Only a timer's call to its own key is parked by the very commit that adds it.
+  // A timer's call to its own key is parked by the very commit that adds it.
   const isTimer =
     send.failedAt === send.hybridTime && sender === entityName(send.functionName, send.key);
-  return isTimer || send.operation === expireAgainOperation
-    ? "timer"
-    : kindOfOperation(send.operation);
+  const kind = kindOfOperation(send.operation);
+  return (isTimer && kind === "send") || send.operation === expireAgainOperation ? "timer" : kind;
 }
 
 function kindOfOperation(operation: string): SendKind {
-  const isOnItsWay = operation === rerouteOperation || operation === relayOperation;
-  return isOnItsWay || handlerOf(operation) !== operation ? "event" : "send";
+  const isOfEvent = [
+    rerouteOperation,
+    relayOperation,
+    missedEventsOperation,
+    onPrefix,
+    heardPrefix,
+  ];
+  return isOfEvent.some((name) => operation.startsWith(name)) ? "event" : "send";
 }
 
-/** Returns the name of the handler that an operation runs, without the prefix of an event. */
+/** Returns the name of the handler that an operation runs, without its prefix. */
 export function handlerOf(operation: string): string {
   if (operation === expireAgainOperation) return "onExpire";
-  const prefix = [onPrefix, heardPrefix].find((each) => operation.startsWith(each)) ?? "";
+  const prefixes = [onPrefix, heardPrefix, afterExpiryPrefix];
+  const prefix = prefixes.find((each) => operation.startsWith(each)) ?? "";
   return operation.slice(prefix.length);
 }

@@ -9,7 +9,7 @@ import type { SendRequest } from "../../state/envelope/send.ts";
 import type { Deliveries } from "../../views/recovery.ts";
 import { followerOfRelay, relayFunction } from "../events/messages.ts";
 
-/** A recovery leaves half of a key's store free, or the next failure would push out what it has parked. */
+/** A recovery leaves half of a key's store free, so that the key can go on sending. */
 const filledBytesMax = parkedBytesMax / 2;
 
 /** Takes room for all of some calls or for none, and returns whether the caller must now park them. */

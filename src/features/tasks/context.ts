@@ -17,6 +17,7 @@ import {
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
+import { noRoom } from "../../runtime/outbox/failed-room.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -155,6 +156,10 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest, onStart: OnS
   const input = encoded(request.input, `the input of the task ${name}`);
   if (options.id !== undefined && underWay(draft, id).length > 0) return id;
   if (draft.taskRecords.tokens().length >= limits.tasksMax) checkRoom(turn, runtime);
+  if (draft.entity.hasFailedTasks && new FailedTasks(draft.failedTaskRecords).share >= 1) {
+    const advice = "retry or discard them with `latticework failed`";
+    throw noRoom(turn, `its failed tasks fill their room, so it starts no further ones: ${advice}`);
+  }
   reserve(turn, input);
   const { principal } = turn.request.metadata;
   const at = Math.floor(runtime.clusterNow());

@@ -5,8 +5,8 @@
  *     id     <id>      the `Latest` failed task with that id
  *     total  <name>    the numbers of `Total`
  *
- * The totals let a task be added or removed without visiting the others. A merge can make them
- * inexact, so `trim` counts again.
+ * The totals let a task be added or removed without visiting the others. Versions up to 0.8.0
+ * have stored further totals, which nothing reads.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { FailedTaskView } from "../../definition/task-view.ts";
@@ -18,8 +18,6 @@ import type { Entity } from "../../state/entity.ts";
 import { failedTaskRecords } from "../../state/envelope/failed-task-records.ts";
 import { recordBytes, TaskRecords } from "../../state/envelope/task-records.ts";
 import { StoredTask } from "./stored-task.ts";
-
-const failedTaskKeptMs = 7 * 86_400_000;
 
 export type FailedTask = FailedTaskView & {
   readonly token: string;
@@ -37,12 +35,7 @@ type Latest = {
   readonly isSuperseded: boolean;
 };
 
-type Total = "count" | "bytes" | "droppedCount" | "droppedAt" | "trimAt";
-
-/** A full key is trimmed to this share of its limits, so that it is not sorted at every failure. */
-const trimmedShare = 0.95;
-/** Old tasks are removed this much later than they could be, so that many go in one commit. */
-const trimDelayMs = 3_600_000;
+type Total = "count" | "bytes";
 
 export class FailedTasks {
   readonly #records: TaskRecords;
@@ -55,14 +48,10 @@ export class FailedTasks {
     return this.#total("count");
   }
 
-  /** How many tasks were dropped for lack of room. The count is reset a week after the last. */
-  get droppedCount(): number {
-    return this.#total("droppedCount");
-  }
-
-  /** The cluster time at which `trim` should next run. */
-  get trimAt(): number {
-    return this.#total("trimAt");
+  /** The part of the key's room for failed tasks that is in use. From 1 on, it starts no tasks. */
+  get share(): number {
+    const { failedTasksMax, failedTasksBytesMax } = limits;
+    return Math.max(this.count / failedTasksMax, this.#total("bytes") / failedTasksBytesMax);
   }
 
   /** Returns the tasks in no particular order. */
@@ -100,13 +89,11 @@ export class FailedTasks {
     };
   }
 
-  add(task: FailedTask, isSuperseded: boolean, now: number): void {
+  add(task: FailedTask, isSuperseded: boolean): void {
     const { id, token } = task;
     this.#write("task", token, task);
     if (!isSuperseded || this.withId(id) === undefined)
       this.#write("id", id, { token, isSuperseded });
-    if (this.trimAt === 0) this.#trimAfter(task.failedAt);
-    if (this.#exceeds(1)) this.trim(now);
   }
 
   /** Notes that another task runs under `id`. */
@@ -119,40 +106,7 @@ export class FailedTasks {
   remove({ id, token }: FailedTask): void {
     this.#write("task", token, undefined);
     if (this.#latest(id)?.token === token) this.#write("id", id, undefined);
-    if (this.count + this.droppedCount === 0) this.#records.remove("total");
-  }
-
-  /** Removes the tasks that are older than a week, and the oldest others if the key is full. */
-  trim(now: number): void {
-    const keptSince = now - failedTaskKeptMs;
-    const tasks = this.all().sort((a, b) => b.failedAt - a.failedAt);
-    this.#recount(tasks);
-    if (this.#total("droppedAt") <= keptSince) this.#setTotal("droppedCount", 0);
-    while (tasks.length > 0 && tasks.at(-1)!.failedAt <= keptSince) this.remove(tasks.pop()!);
-    const share = this.#exceeds(1) ? trimmedShare : 1;
-    while (this.#exceeds(share)) {
-      this.#setTotal("droppedCount", this.droppedCount + 1);
-      this.#setTotal("droppedAt", Math.floor(now));
-      this.remove(tasks.pop()!);
-    }
-    if (this.count + this.droppedCount === 0) this.#records.remove("total");
-    else this.#trimAfter(tasks.at(-1)?.failedAt ?? this.#total("droppedAt"));
-  }
-
-  #recount(tasks: readonly FailedTask[]): void {
-    let bytes = 0;
-    for (const task of tasks) bytes += recordBytes(task.token, task);
-    for (const id of this.#records.entries("id")) {
-      if (this.withId(id) === undefined) this.#records.set("id", id, undefined);
-      else bytes += recordBytes(id, this.#latest(id));
-    }
-    this.#setTotal("count", tasks.length);
-    this.#setTotal("bytes", bytes);
-  }
-
-  #exceeds(share: number): boolean {
-    if (this.count > limits.failedTasksMax * share) return true;
-    return this.#total("bytes") > limits.failedTasksBytesMax * share;
+    if (this.count <= 0) this.#records.remove("total");
   }
 
   #write(section: "task" | "id", key: string, value: FailedTask | Latest | undefined): void {
@@ -162,10 +116,6 @@ export class FailedTasks {
     this.#setTotal("bytes", this.#total("bytes") + growth);
     if (section === "task")
       this.#setTotal("count", this.count + (value ? 1 : 0) - (before === undefined ? 0 : 1));
-  }
-
-  #trimAfter(oldestAt: number): void {
-    this.#setTotal("trimAt", oldestAt + failedTaskKeptMs + trimDelayMs);
   }
 
   #latest(id: string): Latest | undefined {
@@ -181,13 +131,9 @@ export class FailedTasks {
   }
 }
 
-/**
- * Returns an entity's failed tasks for reading. A missing or expired entity has none.
- * @param now the cluster's time
- */
-export function failedTasksOf(entity: Entity | undefined, now: number): FailedTasks {
-  const contents = entity?.hasExpired(now) === false ? entity.contents : undefined;
-  return new FailedTasks(failedTaskRecords(() => contents?.get(failedTasksField)));
+/** Returns an entity's failed tasks for reading. They outlast its expiry. */
+export function failedTasksOf(entity: Entity | undefined): FailedTasks {
+  return new FailedTasks(failedTaskRecords(() => entity?.contents.get(failedTasksField)));
 }
 
 /** Encodes a task's records. Each is encoded apart, so that its values are nested no deeper. */

@@ -12,7 +12,7 @@ import { eventsFeature } from "../events/feature.ts";
 import type { Keeping } from "../events/services.ts";
 import { cancellation, cancelTaskOperation, removeTaskOperation, taskMembers } from "./context.ts";
 import { callOperation, heartbeatOperation, nudgeOperation, reportOperation } from "./messages.ts";
-import { FailedTaskKeys } from "./failed-task-keys.ts";
+import { admitRetry, endExpiredTasks } from "./expired-tasks.ts";
 import { FirstClaims } from "./first-claims.ts";
 import { failedTaskOperations } from "./retry.ts";
 import { Runs } from "./runs.ts";
@@ -32,7 +32,6 @@ const outputKeptMs = 60_000;
 
 export const tasksFeature = (runtime: Runtime) => {
   const turns = new TaskTurns(runtime);
-  const failedKeys = new FailedTaskKeys(runtime, turns);
   const runs = new Runs(runtime);
   const firstClaims = new FirstClaims(runtime, runs);
   const troubles = new TaskTroubles(runtime);
@@ -41,7 +40,6 @@ export const tasksFeature = (runtime: Runtime) => {
     isKnown: (partition, name) => index.has(partition, name),
     found: (partition, entity) => {
       driver.entityFound(partition, entity);
-      failedKeys.entityChanged(partition, entity);
       index.entityFound(partition, entity);
     },
   });
@@ -62,14 +60,17 @@ export const tasksFeature = (runtime: Runtime) => {
       ...answering(heartbeatOperation, ({ input }) => driver.heard(input)),
       ...answering(nudgeOperation, ({ input }) => runs.nudge(input)),
     },
+    admit: (turn, entity) => admitRetry(runtime, turn, entity),
     beforeHandler: (turn) => triggerOf(turn)?.before?.(turn.draft!),
-    beforeCommit: (turn, result) => triggerOf(turn)?.after?.(turn.draft!, result),
+    beforeCommit: (turn, result) => {
+      triggerOf(turn)?.after?.(turn.draft!, result);
+      endExpiredTasks(runtime, turn);
+    },
     ifUsed: { by: hasTasks, beforeCommit: firstClaims.beforeCommit },
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;
       if (cause !== "commit" || !driver.hasOnlyProgressed(entity))
         driver.entityChanged(partition, entity);
-      failedKeys.entityChanged(partition, entity);
       index.entityChanged(partition, entity);
       runs.entityChanged(entity.name);
     },
@@ -77,7 +78,6 @@ export const tasksFeature = (runtime: Runtime) => {
       if (leads) return takeover.begin(partition);
       takeover.end(partition);
       driver.partitionEnded(partition);
-      failedKeys.partitionEnded(partition);
       index.partitionEnded(partition);
       runs.partitionEnded(partition);
     },

@@ -6,7 +6,6 @@ import type { TaskError } from "../../definition/task-view.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
 import type { FailedTask } from "./failed-tasks.ts";
 import { storable } from "./step-errors.ts";
 import type { StepRecord } from "./stored-task.ts";
@@ -24,10 +23,7 @@ export function thrownBy(
   return { operatorMessage: storable(`the handler ${handler} threw ${thrown}`) };
 }
 
-/**
- * Returns the error to keep if `onEnd` has failed by accident. `ctx.fail` is no accident, and
- * neither is cancelling a task whose `onEnd` is missing.
- */
+/** Returns the error to keep if `onEnd` has failed, unless a task was cancelled whose `onEnd` is missing. */
 export function onEndFailure(
   runtime: Runtime,
   entity: EntityName,
@@ -35,7 +31,7 @@ export function onEndFailure(
   error: LatticeError,
 ): KeptError | undefined {
   const isThere = runtime.registry.hasOperation(splitEntityName(entity).functionName, onEnd);
-  if (!isThere || isDeliberate(error)) return undefined;
+  if (!isThere) return undefined;
   const { operatorMessage } = thrownBy(runtime, onEnd, error);
   return {
     error: { code: error.code, message: storable(`onEnd failed: ${error.message}`) },

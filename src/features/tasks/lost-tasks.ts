@@ -1,4 +1,4 @@
-/** Reports the tasks that are removed without having ended, above all by the expiry of their key. */
+/** Reports the tasks that are cut off before their end, above all by the expiry of their key. */
 import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -54,7 +54,8 @@ export function reportLostTasks(
     if (kept.has(token) || retired?.delete(token) === true) continue;
     const fields = { entity, task: name, id };
     if (expireAt <= clusterNow()) {
-      const message = "a task has expired with its key: raise ttlMs, or call ctx.expireIn";
+      const message =
+        "a task has expired with its key, and is cancelled: raise ttlMs, or call ctx.expireIn";
       logger.warn(message, fields);
       troubles.failed(entity, name, { code: "aborted", message });
     } else if (!isEnding)

@@ -48,8 +48,13 @@ export function failedTaskOperations(runtime: Runtime): Record<string, TurnOpera
     intervention(
       draftOperation(runtime.registry, (draft, turn) => {
         const task = changeableFailedTasks(turn).find(decoded(turn.request.input) as string);
-        if (task === undefined || draft.entity.hasExpired(runtime.expiryNow())) return "gone";
-        return resolve(draft, task);
+        if (task === undefined) return "gone";
+        const resolution = resolve(draft, task);
+        const { ttlMs } = turn.operation.function.settings;
+        // The retry gives an expired key a new life.
+        if (resolution === "done" && draft.hasExpired && ttlMs !== undefined)
+          draft.expireAt(Math.ceil(runtime.clusterNow() + ttlMs));
+        return resolution;
       }),
     );
   return {
@@ -99,7 +104,7 @@ export function retire(
       startedAt: start.at,
       failedAt: Math.floor(clusterNow()),
       retryCount: start.retryCount ?? 0,
-      records: packRecords(draft.taskRecords, token),
+      records: packRecords(task.taskRecords, token),
       ...reason,
       ...(isHandled && { isHandled }),
     };
@@ -108,7 +113,7 @@ export function retire(
       (other) => other.token !== token && other.get("superseded") === undefined,
     );
     const isSuperseded = hasTwin || task.get("superseded") === true;
-    new FailedTasks(draft.failedTaskRecords).add(failed, isSuperseded, clusterNow());
+    new FailedTasks(draft.failedTaskRecords).add(failed, isSuperseded);
   }
   task.remove();
 }
@@ -164,6 +169,7 @@ function warningOf(task: StoredTask, failure: Failure | undefined): string | und
     return "what followed its failure was not recorded, and may have been an undo";
   }
   const { steps, undo, caught, skipped } = failure;
+  if (failure.isOfExpiry) return "its key has expired, so a retry goes on without that state";
   if (skipped !== undefined) return skipWarning(skipped);
   if (caught !== undefined && (isStalled(task) || task.start.outcomeCount === null))
     return `it may have undone its work after the step ${caught[0]!} failed, which a forced retry may run again`;

@@ -104,6 +104,8 @@ export interface Failure {
   readonly caught?: readonly string[];
   /** The steps whose errors nothing has handled, which proves that they have lost no race. */
   readonly forgotten?: readonly string[];
+  /** Set if the task did not fail by itself, but was cancelled because its key had expired. */
+  readonly isOfExpiry?: true;
 }
 
 interface Ordered extends History {
@@ -197,10 +199,11 @@ interface Entries {
 export class StoredTask {
   readonly token: string;
   readonly start: Start;
-  readonly #taskRecords: TaskRecords;
+  /** The records of all tasks of the entity. */
+  readonly taskRecords: TaskRecords;
 
   private constructor(taskRecords: TaskRecords, token: string, start: Start) {
-    this.#taskRecords = taskRecords;
+    this.taskRecords = taskRecords;
     this.token = token;
     this.start = start;
   }
@@ -224,17 +227,17 @@ export class StoredTask {
   }
 
   get<N extends keyof Entries>(entry: N): Entries[N] | undefined {
-    return this.#taskRecords.get(this.token, entry) as Entries[N] | undefined;
+    return this.taskRecords.get(this.token, entry) as Entries[N] | undefined;
   }
 
   set<N extends keyof Entries>(entry: N, value: Entries[N] | undefined): void {
-    this.#taskRecords.set(this.token, entry, value as Value | undefined);
+    this.taskRecords.set(this.token, entry, value as Value | undefined);
   }
 
   /** Returns all the task's step records or notifications, by name. */
   list<K extends "step" | "note">(kind: K): Map<string, Entries[`${K}:${string}`]> {
     const found = new Map<string, Entries[`${K}:${string}`]>();
-    for (const entry of this.#taskRecords.entries(this.token)) {
+    for (const entry of this.taskRecords.entries(this.token)) {
       if (!entry.startsWith(`${kind}:`)) continue;
       found.set(entry.slice(kind.length + 1), this.get(entry as `${K}:${string}`)!);
     }
@@ -259,7 +262,7 @@ export class StoredTask {
   get hasUnusedClaim(): boolean {
     const claim = this.get("claim");
     if (claim?.reportCount !== 0 || claim.lostCount > 0 || this.isEnding) return false;
-    const entries = this.#taskRecords.entries(this.token);
+    const entries = this.taskRecords.entries(this.token);
     return !entries.some((entry) => entry === "obstacle" || entry.startsWith("step:"));
   }
 
@@ -289,7 +292,7 @@ export class StoredTask {
   }
 
   remove(): void {
-    this.#taskRecords.remove(this.token);
+    this.taskRecords.remove(this.token);
   }
 }
 

@@ -19,6 +19,7 @@ import type { Entity } from "../../state/entity.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { ClaimWatch } from "./claim-watch.ts";
 import { canCall, codeOf } from "./context.ts";
+import { awaitsOnExpire } from "./expired-tasks.ts";
 import { onEndFailure, type KeptError } from "./handler-errors.ts";
 import { lossesAfter, lostClaimsMax } from "./lost-claims.ts";
 import { reportLostTasks, seenTasksOf, type SeenTask } from "./lost-tasks.ts";
@@ -337,7 +338,8 @@ export class TaskDriver {
       retired: led.retired,
     });
     led.seen = after;
-    let nextAt = Infinity;
+    const hasTasks = entity?.hasTasks === true;
+    let nextAt = hasTasks ? this.#watchExpiry(led, entity) : Infinity;
     for (const token of tokens) {
       if (this.#busy.has(`${led.name} ${token}`)) continue;
       const task = StoredTask.find(taskRecords, token);
@@ -345,11 +347,32 @@ export class TaskDriver {
       else nextAt = Math.min(nextAt, this.#advance(led, task));
     }
     if (nextAt < Infinity) scheduler.at(nextAt, led);
-    if (tokens.length === 0 && led.seen.length === 0) {
+    if (!hasTasks) {
       this.#forget(led);
       this.#byPartition.delete(partitions.partitionOf(led.name), led.name);
     }
     this.#actions.run();
+  }
+
+  /** Ends an entity's tasks once it has expired. Returns the cluster time at which to check again. */
+  #watchExpiry(led: EntityWithTasks, entity: Entity): number {
+    const { clusterNow, expiryNow } = this.#runtime;
+    const { expireAt = Infinity } = entity;
+    if (expireAt > clusterNow()) return expireAt;
+    if (expireAt > expiryNow()) return clusterNow() + heartbeatMs;
+    const isWaiting = awaitsOnExpire(this.#runtime, splitEntityName(led.name).functionName, entity);
+    if (!isWaiting && !this.#busy.has(`${led.name} `))
+      this.#act(led, "", () => this.#lapse(led, expireAt));
+    return Infinity;
+  }
+
+  /** Marks an entity as expired, which ends its tasks (`expired-tasks.ts`), unless it was written since. */
+  #lapse({ name }: EntityWithTasks, expireAt: number): Promise<void> {
+    return this.#turns.change(name, "", (_, draft) => {
+      const timer = draft.entity.expiryTimer("");
+      if (timer?.at === expireAt) draft.take(timer, expireAt);
+      else draft.takeLapsed(expireAt);
+    });
   }
 
   #reportStuck(led: EntityWithTasks, tasks: readonly StoredTask[]): void {

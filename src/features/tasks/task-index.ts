@@ -7,6 +7,7 @@ import { splitEntityName, type EntityName, type PartitionId } from "../../model/
 import { LedKeys } from "../../model/led-keys.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { FeatureMetric } from "../../runtime/hooks.ts";
+import { fillingShare, type FillingRoom } from "../../runtime/outbox/failed-room.ts";
 import type { Entity } from "../../state/entity.ts";
 import { failedTasksOf } from "./failed-tasks.ts";
 import { StoredTask, taskRecordsOf } from "./stored-task.ts";
@@ -29,8 +30,8 @@ export interface TaskGroup extends Pick<TaskSummary, "name" | "status"> {
 }
 
 export class TaskIndex {
-  /** How many failed tasks each entity has dropped for lack of room, if any. */
-  readonly dropped = new Map<EntityName, number>();
+  /** The entities whose failed tasks take much of their room. */
+  readonly fillingRooms = new Map<EntityName, FillingRoom>();
   readonly #runtime: Runtime;
   readonly #driver: TaskDriver;
   readonly #takeover: TakeoverScan;
@@ -134,11 +135,6 @@ export class TaskIndex {
         help: "Failed tasks that are kept for a retry. See latticework tasks --status failed.",
         value: countOf("failed"),
       },
-      {
-        name: "failed_tasks_dropped",
-        help: "Failed tasks that were recently dropped for lack of room.",
-        value: [...this.dropped.values()].reduce((sum, count) => sum + count, 0),
-      },
     ];
   }
 
@@ -184,7 +180,7 @@ export class TaskIndex {
     };
     for (const task of StoredTask.all(taskRecordsOf(entity, expiryNow())))
       add(this.summarise(name, task));
-    const failed = failedTasksOf(entity, expiryNow());
+    const failed = failedTasksOf(entity);
     for (const task of failed.all()) {
       add(failedSummaryOf(name, failed, task), task.isHandled);
       yield;
@@ -192,7 +188,8 @@ export class TaskIndex {
     if (this.#led.get(partition, name) === undefined) return;
     this.#remove(name);
     if (found.size > 0 && entity?.expireAt !== undefined) this.#expiries.set(name, entity.expireAt);
-    if (failed.droppedCount > 0) this.dropped.set(name, failed.droppedCount);
+    const { share } = failed;
+    if (share >= fillingShare) this.fillingRooms.set(name, { type: "tasks", key: name, share });
     for (const [id, { tasks, isHandled }] of found) this.#add(id, functionName, tasks, isHandled);
   }
 
@@ -212,7 +209,7 @@ export class TaskIndex {
   }
 
   #remove(name: EntityName): void {
-    this.dropped.delete(name);
+    this.fillingRooms.delete(name);
     this.#expiries.delete(name);
     for (const [id, group] of this.#groups) {
       group.count -= group.byEntity.get(name)?.length ?? 0;

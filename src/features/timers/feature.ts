@@ -8,6 +8,7 @@ import { intervention } from "../../runtime/calls/interventions.ts";
 import { answering } from "../../runtime/operations.ts";
 import { cancelTimerOperation, timerCancellation } from "./cancel-timer.ts";
 import type { FailingTimerHandler } from "./failing-timers.ts";
+import { checkLateTimers } from "./late-timers.ts";
 import { presentClients, presentOperation } from "./leases.ts";
 import { timerMembers } from "./schedule.ts";
 import { TimerDriver } from "./timer-driver.ts";
@@ -30,6 +31,7 @@ export const timersFeature = (runtime: Runtime) => {
       ...answering(presentOperation, presentClients(runtime)),
     },
     beforeHandler: (turn) => takeTimer(turn, runtime),
+    ifUsed: { by: ({ settings }) => settings.ttlMs !== undefined, beforeCommit: checkLateTimers },
     onCommit: (partition, entity, cause) => {
       if (cause !== "fork") driver.entityChanged(partition, entity);
     },

@@ -25,6 +25,7 @@ import { nextTimeOf } from "../../state/envelope/calendar.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
 import { timersMax, timerInputBytesMax, type TimerSetting } from "../../state/envelope/timers.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import { checkFailedRoom } from "../../runtime/outbox/failed-room.ts";
 import { outboxSender } from "../../runtime/outbox/outbox-caller.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -33,6 +34,7 @@ import {
   type TurnServices,
   type ValueCodec,
 } from "../../runtime/turns/turn-services.ts";
+import { noteOneOff } from "./late-timers.ts";
 
 export function timerMembers(services: TurnServices): Record<string, ContextMember> {
   return {
@@ -74,7 +76,8 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
   checkHandler(turn, handler);
   const { store, platform, values } = services;
   const isTaken = (id: string): boolean => turn.draft!.timers.has(id);
-  const due = dueOf(when, hybridTimeToMs(store.hybridTime(platform.clock.now())), nextTimeOf);
+  const now = hybridTimeToMs(store.hybridTime(platform.clock.now()));
+  const due = dueOf(when, now, nextTimeOf);
   const { id = drawId(turn, services, `timer ${handler}`, isTaken) } = when;
   checkTimerId(id);
   if (turn.isCalledPart && !isTaken(id)) {
@@ -83,6 +86,10 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
   }
   const input = inputOf(request.input, values);
   const timer = { id, operation: handler, input, ...due };
+  if (due.every === undefined) {
+    checkFailedRoom(turn, turn.request.address.functionName);
+    noteOneOff(turn, { id, at: due.at, delayMs: due.at - now });
+  }
   if (typeof due.every !== "object") return set(turn, timer);
   return setByCalendar(turn, timer, due.every);
 }

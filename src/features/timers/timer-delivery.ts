@@ -22,18 +22,13 @@ import { isSameTimer, type EntityTimer } from "../../state/envelope/timers.ts";
 import { expiryTimerId } from "../../state/envelope/expiry.ts";
 import { notQueued } from "../../runtime/scheduler/due-queue.ts";
 import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
-import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
 
 /** A due timer that is to be fired or dropped. */
 export interface TimerTask {
   readonly entity: EntityName;
   readonly timer: EntityTimer;
-  /**
-   * Whether the handler failed with a final error, so the timer must be dropped rather than fired.
-   */
-  readonly isRefused: boolean;
-  /** The handler's final error, unless it was a refusal with `ctx.fail`. */
-  readonly accident: LatticeError | undefined;
+  /** The handler's final error, if it had one. The timer must then be given up rather than fired. */
+  readonly failure: LatticeError | undefined;
   /** The number of attempts that have failed. */
   readonly attempts: number;
 }
@@ -151,7 +146,8 @@ export class TimerDelivery {
    *   fire
    */
   #set(all: EntityTimers, timer: EntityTimer, before: Pending | undefined): Pending {
-    const isWaiting = before !== undefined && before.dueAt < Infinity && !before.isRefused;
+    const isWaiting =
+      before !== undefined && before.dueAt < Infinity && before.failure === undefined;
     if (before !== undefined && !isWaiting) this.#forget(before);
     const pending = isWaiting ? before : new Pending(all, timer);
     if (!isWaiting) this.#count += 1;
@@ -211,7 +207,7 @@ export class TimerDelivery {
     this.#options.perform(pending, (error, isOwnFault = false) => {
       pending.isFiring = false;
       const counts = error === undefined || (!pending.isGone && (isOwnFault || isFinal(error)));
-      if (counts && !pending.isRefused) this.#options.ran?.(pending, error);
+      if (counts && pending.failure === undefined) this.#options.ran?.(pending, error);
       this.#ended(pending, error, isOwnFault);
       this.#queueNext(pending.all);
       ended();
@@ -221,12 +217,12 @@ export class TimerDelivery {
   #ended(pending: Pending, error: LatticeError | undefined, isOwnFault: boolean): void {
     if (error === undefined) {
       pending.isOver = true;
-      if (!pending.isRefused) this.#firedCount += 1;
+      if (pending.failure === undefined) this.#firedCount += 1;
       return;
     }
     const setbacks = (pending.setbacks ??= new Setbacks());
     if (pending.isGone) return;
-    if (pending.isRefused) this.#retry(pending, error, true);
+    if (pending.failure !== undefined) this.#retry(pending, error, true);
     else if (isFinal(error)) this.#refuse(pending, error);
     else if (error.code === "aborted" && setbacks.countCycle() >= expiryCyclesMax)
       this.#refuse(pending, new LatticeError("failed_precondition", expiryCycle, { cause: error }));
@@ -236,8 +232,7 @@ export class TimerDelivery {
   #refuse(pending: Pending, error: LatticeError): void {
     const { scheduler, clusterNow } = this.#options;
     this.#failedCount += 1;
-    pending.isRefused = true;
-    pending.accident = isDeliberate(error) ? undefined : error;
+    pending.failure = error;
     pending.attempts = 0;
     scheduler.at((pending.setbacks!.placeAt = clusterNow()), pending);
     this.#options.refused(pending, error);
@@ -302,8 +297,7 @@ class Pending implements TimerTask, Job {
   dueAt = Infinity;
   wakeAt = Infinity;
   queueIndex: number = notQueued;
-  isRefused = false;
-  accident: LatticeError | undefined = undefined;
+  failure: LatticeError | undefined = undefined;
   attempts = 0;
   setbacks: Setbacks | undefined = undefined;
   /** Whether the timer is due, and waits only for others of its entity. */

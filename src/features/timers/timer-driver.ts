@@ -13,7 +13,6 @@ import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { LedKeys } from "../../model/led-keys.ts";
-import { parkCall } from "../../runtime/outbox/record-failures.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { Draft } from "../../state/draft.ts";
 import { Entity } from "../../state/entity.ts";
@@ -24,7 +23,7 @@ import { HeldTimers } from "./held-timers.ts";
 import { Leases } from "./leases.ts";
 import { recordAlias } from "../../runtime/context/work.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-import type { SendId } from "../../state/envelope/send.ts";
+import type { SendId, SendRequest } from "../../state/envelope/send.ts";
 import { ageOfTimer, callOfTimer, workOfTimer } from "./timer-turn.ts";
 import { expiryTimerId } from "../../state/envelope/expiry.ts";
 
@@ -188,7 +187,7 @@ export class TimerDriver {
     if (this.#isMissing(task, address)) {
       const what = `${address.name}: its handler ${task.timer.operation} is not in this version`;
       done(new LatticeError("unavailable", what), true);
-    } else if (task.isRefused) this.#drop(task, address, done);
+    } else if (task.failure !== undefined) this.#drop(task, address, done);
     else this.#inConfirmedTerm(address, done, () => this.#fire(task, address, done));
   }
 
@@ -245,7 +244,7 @@ export class TimerDriver {
   }
 
   /**
-   * Removes a failed timer. If it failed by accident, its call is parked for an operator, as a send
+   * Removes a failed timer. Its call is parked for an operator, as a send
    * to its own key. Nothing else may run it again: the handler may have had outside effects. Only
    * the call of a missing handler is really sent, and waits for its code like any send.
    * @returns the id of the parked call
@@ -253,30 +252,32 @@ export class TimerDriver {
    */
   #giveUp(
     draft: Draft,
-    { timer, accident }: TimerTask,
+    { timer, failure }: TimerTask,
     { functionName, key }: EntityAddress,
   ): SendId | undefined {
     const { clusterNow, registry } = this.#runtime;
-    if (!draft.take(timer, clusterNow()) || accident === undefined) return undefined;
+    if (!draft.take(timer, clusterNow()) || failure === undefined) return undefined;
+    const park = (call: SendRequest): SendId =>
+      draft.parkUnsent(call, failure, isDeliberate(failure));
     for (const rule of this.#rules) {
       const kept = rule.keptCall?.(timer, draft.entity);
-      if (kept !== undefined) return parkCall(draft, { functionName, key, ...kept }, accident);
+      if (kept !== undefined) return park({ functionName, key, ...kept });
     }
     // The next firing makes up for a failed one, but not for one that is half done.
-    if (timer.every !== undefined && !isOfEarlierRun(accident)) return undefined;
+    if (timer.every !== undefined && !isOfEarlierRun(failure)) return undefined;
     if (isInternalName(timer.operation)) return undefined;
     const { operation, input, principal } = timer;
     const call = { functionName, key, operation, input, principal };
     const neverRan =
-      accident.code === "not_found" && !registry.hasOperation(functionName, operation);
-    if (!neverRan) return parkCall(draft, call, accident);
+      failure.code === "not_found" && !registry.hasOperation(functionName, operation);
+    if (!neverRan) return park(call);
     draft.send(call);
     return undefined;
   }
 
-  #isMissing({ timer, isRefused }: TimerTask, { functionName }: EntityAddress): boolean {
+  #isMissing({ timer, failure }: TimerTask, { functionName }: EntityAddress): boolean {
     const { registry, operations, clusterNow } = this.#runtime;
-    if (isRefused || operations.get(timer.operation) !== undefined) return false;
+    if (failure !== undefined || operations.get(timer.operation) !== undefined) return false;
     if (registry.hasOperation(functionName, timer.operation)) return false;
     return clusterNow() < timer.at + missingHandlerMs;
   }

@@ -34,11 +34,10 @@ export async function connectorsOf(
 
 function viewOf(figures: readonly ConnectorFigures[], seesData: boolean): ConnectorView {
   const { name, kind } = figures[0]!;
-  const total = (of: "lag" | "passed" | "rejected" | "dropped"): number =>
-    sum(figures, (each) => each[of]);
+  const total = (of: "lag" | "passed" | "rejected"): number => sum(figures, (each) => each[of]);
   const states = [...new Set(figures.flatMap(({ states }) => Object.keys(states)))].sort();
   const rejection = figures.find(({ lastRejection }) => lastRejection !== "")?.lastRejection;
-  const failing = problemsOf(figures).find((problem) => problem.kind !== "skipped");
+  const failing = problemsOf(figures).at(0);
   // If messages are merely set aside, the reason for that says more than their number.
   const isFlowing = failing === undefined || failing.kind === "setAside";
   return {
@@ -47,7 +46,6 @@ function viewOf(figures: readonly ConnectorFigures[], seesData: boolean): Connec
     lag: total("lag"),
     passed: total("passed"),
     rejected: total("rejected"),
-    dropped: total("dropped"),
     state: states.join(", ") || (kind === "source" ? "not started" : "idle"),
     lastError: (isFlowing && seesData ? rejection : undefined) ?? failing?.problem ?? "",
   };
@@ -80,13 +78,6 @@ function troubleOf(
       const advice = "when the receiver is ready for them, run";
       return { what: `${subject} undelivered messages: ${problem}`, advice, command };
     }
-    case "skipped":
-      return {
-        what: `${subject} recently skipped messages that could not be routed: ${problem}`,
-        advice:
-          "if `route` was at fault, fix it and publish them again, or `seek` to the id before them, which also repeats every later message; to list them, run",
-        command: ["tail", target],
-      };
   }
 }
 

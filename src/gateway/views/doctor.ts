@@ -17,12 +17,13 @@ import { conflictsOf } from "./conflicts.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
 import { failingTimersOf } from "./failing-timers.ts";
+import { fillingRoomsOf } from "./filling-rooms.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { buildRemarks, missingStandbyRemarks } from "./index-builds.ts";
 import { largePartitionRemarks } from "./large-partition.ts";
 import { misfitFindingsOf } from "./misfits.ts";
 import { quarantineOf } from "./quarantine.ts";
-import { lostSendsOf, refusedOf } from "./refused.ts";
+import { refusedOf } from "./refused.ts";
 import { strainRemarks } from "./strained-nodes.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { taskFieldsOf } from "./tasks.ts";
@@ -38,7 +39,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     health,
     setup,
     refused,
-    lost,
+    rooms,
     full,
     quarantine,
     connectors,
@@ -56,7 +57,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     survey(node, "health"),
     survey(node, "setup"),
     refusedOf(node, principal),
-    lostSendsOf(node),
+    fillingRoomsOf(node, principal),
     fullOutboxesOf(node, principal),
     quarantineOf(node, principal),
     connectorsOf(node, principal),
@@ -95,6 +96,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...missingStandbyRemarks(statuses),
     ...buildRemarks(statuses, "deploy"),
     ...failedTasks.handled,
+    ...rooms.filling,
   ];
   const findings: readonly Finding[] = [
     ...(troubles.length === 0 ? [well] : troubles),
@@ -110,7 +112,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),
     ...failing,
-    ...[...lost, ...full, ...slow, ...failedTasks.unhandled].map((remark) => ({
+    ...[...rooms.full, ...full, ...slow, ...failedTasks.unhandled].map((remark) => ({
       isGood: false,
       ...remark,
     })),

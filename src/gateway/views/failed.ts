@@ -14,7 +14,7 @@ import {
 import { withoutLabel } from "../../views/failure-rows.ts";
 import { sum } from "../../views/sum.ts";
 import { stores, type FailedQuery } from "./failed-query.ts";
-import { evictedRefusalCountOf, gatherRefused, lostSendCountOf } from "./refused.ts";
+import { gatherRefused } from "./refused.ts";
 import { setAsideOf, sinksIn } from "./set-aside.ts";
 import { survey } from "./survey.ts";
 import { cursorOf } from "./task-query.ts";
@@ -29,13 +29,11 @@ interface Part extends Pick<
   "count" | "hiddenCount" | "missingPartitions" | "notReported" | "unreadSinks" | "stalledCount"
 > {
   readonly entries: readonly { readonly cursor: string; readonly item: FailedItem }[];
-  readonly droppedCount: number;
 }
 
 const nothing: Part = {
   count: 0,
   hiddenCount: 0,
-  droppedCount: 0,
   missingPartitions: 0,
   entries: [],
   notReported: [],
@@ -46,9 +44,8 @@ const nothing: Part = {
 /** Returns one page. @throws LatticeError for an unknown function, handler or task */
 export async function failedOf(node: LatticeNode, query: FailedQuery): Promise<FailedView> {
   const { limit, after } = query;
-  const [removedFunctions, evictedRefusalCount, ...parts] = await Promise.all([
+  const [removedFunctions, ...parts] = await Promise.all([
     removedFunctionsOf(node, query),
-    query.calls === undefined ? 0 : evictedRefusalCountOf(node),
     callsOf(node, query),
     tasksOf(node, query),
     messagesOf(node, query),
@@ -68,8 +65,6 @@ export async function failedOf(node: LatticeNode, query: FailedQuery): Promise<F
     hiddenCount: sum(parts, (part) => part.hiddenCount),
     items: entries.slice(0, limit).map(({ item }) => item),
     next: last && String(new URLSearchParams({ [last.store]: last.cursor })),
-    dropped: { calls: calls.droppedCount, tasks: tasks.droppedCount },
-    ...(evictedRefusalCount > 0 && { evictedRefusalCount }),
     missingPartitions: Math.max(calls.missingPartitions, tasks.missingPartitions),
     notReported: [...new Set([...calls.notReported, ...tasks.notReported])],
     unreadSinks: messages.unreadSinks,
@@ -81,10 +76,7 @@ export async function failedOf(node: LatticeNode, query: FailedQuery): Promise<F
 
 async function callsOf(node: LatticeNode, { principal, calls, limit }: FailedQuery): Promise<Part> {
   if (calls === undefined) return nothing;
-  const [{ found, ...view }, droppedCount] = await Promise.all([
-    gatherRefused(node, principal, calls, limit + 1),
-    lostSendCountOf(node),
-  ]);
+  const { found, ...view } = await gatherRefused(node, principal, calls, limit + 1);
   const entries = found.map(({ cursor, send, kind }) => {
     const { sender: key, operation, message, ...rest } = send;
     const name = handlerOf(operation);
@@ -92,7 +84,7 @@ async function callsOf(node: LatticeNode, { principal, calls, limit }: FailedQue
     const force = isOfEarlierRun(send) && { needsForce: true };
     return { cursor, item: { kind, key, count: 1, name, ...rest, message: reason, ...force } };
   });
-  return { ...nothing, ...view, droppedCount, entries };
+  return { ...nothing, ...view, entries };
 }
 
 async function tasksOf(node: LatticeNode, { tasks, limit }: FailedQuery): Promise<Part> {

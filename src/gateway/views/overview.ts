@@ -12,12 +12,12 @@ import { certificateRemarks } from "./certificates.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
 import { failingTimersOf } from "./failing-timers.ts";
+import { fillingRoomsOf } from "./filling-rooms.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { buildRemarks } from "./index-builds.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
-import { evictedRefusalCountOf, lostSendsOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { taskFieldsOf } from "./tasks.ts";
 import { troublesOf } from "./troubles.ts";
@@ -28,8 +28,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     health,
     load,
     refused,
-    lost,
-    evictedRefusalCount,
+    rooms,
     full,
     quarantine,
     failingKeys,
@@ -42,8 +41,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     survey(node, "health"),
     survey(node, "load"),
     survey(node, "refusedCount"),
-    lostSendsOf(node),
-    evictedRefusalCountOf(node),
+    fillingRoomsOf(node, principal),
     fullOutboxesOf(node, principal),
     quarantineOf(node, principal),
     failingKeysOf(node, principal),
@@ -58,7 +56,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...quarantineRemarks(isWaiting ? { ...quarantine, overruns: [] } : quarantine),
     ...troublesOf(members, health, new Visibility(principal, node.registry)),
     ...ofConnectors,
-    ...lost,
+    ...rooms.full,
     ...full,
   ];
   const functions = [...load.values()].flatMap((report) => report.functions);
@@ -69,6 +67,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...unheardRemarks(health),
     ...certificateRemarks(statuses),
     ...(isWaiting ? [] : failingTimers),
+    ...rooms.filling,
   ];
   return {
     cluster: node.parts.settings.cluster,
@@ -81,7 +80,6 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...(savedAside.length > 0 && { savedAside }),
     ...(deployBuild && { deployBuild }),
     refusedSendCount: sum([...refused.values()], (count) => count),
-    ...(evictedRefusalCount > 0 && { evictedRefusalCount }),
     stuckTaskCount: sum([...health.values()], ({ status }) => status.stuckTasks?.withoutCode ?? 0),
     ...tasks,
     callsPerS: sum(functions, ({ callsPerS }) => callsPerS),

@@ -13,8 +13,7 @@ import {
 } from "../../node/reports/refused-sends.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
-import type { RefusedView, Remark } from "../../views/views.ts";
-import { counted } from "../../views/wording.ts";
+import type { RefusedView } from "../../views/views.ts";
 import { notReported, survey } from "./survey.ts";
 
 interface Wanted {
@@ -71,28 +70,6 @@ export async function gatherRefused(
     missingPartitions: Math.max(0, node.parts.settings.partitionCount - covered),
     notReported: notReported(node, answers),
   };
-}
-
-/** Reports the refused sends that were dropped, until an operator acknowledges the loss. */
-export async function lostSendsOf(node: LatticeNode): Promise<readonly Remark[]> {
-  const count = await lostSendCountOf(node);
-  if (count === 0) return [];
-  return [
-    {
-      what: `${counted(count, "refused send")} dropped for lack of room`,
-      advice:
-        "retry the remaining ones that you need; then, to discard the rest and acknowledge the loss",
-      command: ["failed", "--kind", "send,event,timer", "--discard", "--all"],
-    },
-  ];
-}
-
-export async function lostSendCountOf(node: LatticeNode): Promise<number> {
-  return sum([...(await survey(node, "lostSendCount")).values()], (each) => each);
-}
-
-export async function evictedRefusalCountOf(node: LatticeNode): Promise<number> {
-  return sum([...(await survey(node, "evictedRefusalCount")).values()], (each) => each);
 }
 
 function textOf({ hybridTime, writer, number, sender }: SendPlace): string {

@@ -50,7 +50,6 @@ export async function gatherTasks(node: LatticeNode, query: TaskQuery): Promise<
   return {
     count: sum(reports, ({ count }) => count),
     hiddenCount: sum(reports, ({ hiddenCount }) => hiddenCount),
-    droppedCount: sum(reports, ({ droppedCount }) => droppedCount),
     kinds: tally.kinds,
     errors: tally.commonestErrors(errorsMax),
     tasks: found.slice(0, limit),

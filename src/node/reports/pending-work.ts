@@ -8,7 +8,6 @@ import { shownError } from "../../features/tasks/task-summary.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { Entity } from "../../state/entity.ts";
-import { failedSendsMax } from "../../state/envelope/failed-sends.ts";
 import { Feed } from "../../state/envelope/feed.ts";
 import { eachFailed } from "../../state/envelope/outbox.ts";
 import type { PendingWork, RefusedSendView } from "../../views/views.ts";
@@ -38,7 +37,7 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
   const sends = parts.outbox.unanswered(partition, entity);
   const refused: RefusedSendView[] = [];
   for (const send of eachFailed(outbox)) {
-    if (refused.push(refusedSendOf(name, send, withInput)) === failedSendsMax) break;
+    if (refused.push(refusedSendOf(name, send, withInput)) === listedMax) break;
   }
   return {
     expireAt: hasExpired || expireAt === Infinity ? undefined : expireAt,
@@ -55,7 +54,7 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
     ...(entity.isReserved && { isUnfinished: true }),
     sendCount: sends.length,
     sends: sends.slice(0, listedMax).map((send) => sendOf(send, withInput)),
-    refusedCount: outbox.failures.shown.length + outbox.parked.sends.count,
+    refusedCount: outbox.failedCount,
     refused,
     tasks: tasksOf(entity, parts.expiryNow()).map((task) => ({
       ...task,

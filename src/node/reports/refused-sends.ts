@@ -11,7 +11,7 @@ import {
 import type { EntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import { letOthersRun } from "../../platform/pause.ts";
-import type { FailedSend } from "../../state/envelope/failed-sends.ts";
+import type { FailedSend } from "../../state/envelope/parked-sends.ts";
 import { eachFailed } from "../../state/envelope/outbox.ts";
 import { compareSends, type TimedSend } from "../../state/envelope/send.ts";
 import type { RefusedSendView } from "../../views/views.ts";
@@ -122,7 +122,7 @@ async function matchingSends(parts: NodeParts, wanted: string, filter: SendFilte
 
 export const sendersPageMax = 5_000;
 
-/** Returns one page of the keys that keep or have dropped failed sends, sorted by name. */
+/** Returns one page of the keys that keep failed sends, sorted by name. */
 export function failedSendersOf(parts: NodeParts, wanted: string, after: string): EntityName[] {
   const isWanted = filterOf(wanted);
   return Array.from(parts.feature(failedSendsFeature)?.index.senders() ?? [], ({ name }) => name)

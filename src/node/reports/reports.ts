@@ -17,6 +17,7 @@ import type { NodeFigures, NodeStatus } from "../status.ts";
 import { underReplicated } from "../under-replicated.ts";
 import { comparedStateOf } from "./compared-state.ts";
 import { DemandGauge } from "./demand-gauge.ts";
+import { fillingRoomsOf } from "./filling-rooms.ts";
 import { LoadGauge } from "./load-gauge.ts";
 import { pendingWorkOf } from "./pending-work.ts";
 import { failedSendersOf, refusedSendsOf, type RefusedQuery } from "./refused-sends.ts";
@@ -145,6 +146,7 @@ function reportersOf(parts: NodeParts, life: Life) {
       refusedSendsOf(parts, JSON.parse(query) as RefusedQuery),
     failedSenders: ([wanted = "", after = ""]: readonly string[]) =>
       failedSendersOf(parts, wanted, after),
+    fillingRooms: () => fillingRoomsOf(parts),
     pendingWork: ([name = ""]: readonly string[]) => pendingWorkOf(parts, name),
     taskCounts: () => taskCountsOf(parts),
     tasks: ([query = ""]: readonly string[]) => taskPageOf(parts, JSON.parse(query) as TaskQuery),

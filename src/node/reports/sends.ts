@@ -11,7 +11,7 @@ import type { Registry } from "../../runtime/registry/registry.ts";
 import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { shortened } from "../../model/shown.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
-import type { FailedSend } from "../../state/envelope/failed-sends.ts";
+import type { FailedSend } from "../../state/envelope/parked-sends.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { RefusedSendView, SendView } from "../../views/views.ts";
 

@@ -55,7 +55,7 @@ export function taskDetailOf(parts: NodeParts, wanted: WantedTask): TaskDetailVi
   const replica = partitions.replica(partitions.partitionOf(name));
   if (replica?.serving !== "primary") throw new LatticeError("unavailable", `${name} has moved`);
   const entity = replica.glance(name);
-  const found = findUnfinished(parts, entity, wanted) ?? findFailed(parts, entity, wanted);
+  const found = findUnfinished(parts, entity, wanted) ?? findFailed(entity, wanted);
   if (found === undefined) return null;
   const { task, summary, warning } = found;
   const visibility = new Visibility(wanted.principal, registry);
@@ -89,12 +89,11 @@ function findUnfinished(
 }
 
 function findFailed(
-  parts: NodeParts,
   entity: Entity | undefined,
   wanted: WantedTask,
 ): Found | undefined {
   const { id } = wanted;
-  const all = failedTasksOf(entity, parts.expiryNow());
+  const all = failedTasksOf(entity);
   // Once the last task with an id is gone, only a search finds the earlier ones.
   const failed = all.find(id) ?? all.withId(id) ?? all.all().find((task) => task.id === id);
   if (failed === undefined) return undefined;

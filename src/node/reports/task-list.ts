@@ -4,7 +4,6 @@ import type { TaskGroup } from "../../features/tasks/task-index.ts";
 import type { TaskSummary } from "../../features/tasks/task-summary.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
-import { sum } from "../../views/sum.ts";
 import type { ListedTaskView, TaskKindView, TasksView } from "../../views/task-views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { Oldest } from "./oldest.ts";
@@ -34,7 +33,7 @@ export interface TaskQuery {
 
 export interface TaskReport extends Pick<
   TasksView,
-  "count" | "hiddenCount" | "droppedCount" | "kinds" | "errors" | "tasks"
+  "count" | "hiddenCount" | "kinds" | "errors" | "tasks"
 > {
   /** The number of partitions that this report covers. */
   readonly partitionCount: number;
@@ -83,7 +82,6 @@ export async function taskPageOf(parts: NodeParts, query: TaskQuery): Promise<Ta
   return {
     count,
     hiddenCount,
-    droppedCount: sum([...(index?.dropped ?? [])], ([key, count]) => (isTarget(key) ? count : 0)),
     kinds: tally.kinds,
     errors: tally.commonestErrors(errorsMax),
     tasks: oldest.take().map((task) => listedTaskOf(task, visibility)),

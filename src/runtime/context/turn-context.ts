@@ -18,6 +18,7 @@ import { splitEntityName } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import { outboxRoom, relayRoom } from "../../state/envelope/outbox.ts";
+import { checkFailedRoom } from "../outbox/failed-room.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
 import { entityOf } from "../turns/call-chain.ts";
 import { deliberate } from "../turns/deliberate-refusal.ts";
@@ -214,6 +215,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
     const turn = active(this.#turn);
     const { values } = this.#services;
     const request = sendRequestOf(turn, values, { functionName, key, operation }, input);
+    checkFailedRoom(turn, functionName);
     try {
       turn.draft!.send(request, turn.request.metadata.outbox ? relayRoom : outboxRoom);
     } catch (error) {

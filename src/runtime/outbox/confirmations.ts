@@ -14,10 +14,10 @@ import type { OutboxEntry, SendLoad } from "../../state/envelope/outbox.ts";
 import type { AddressCache } from "../calls/address-cache.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { Chore, Housekeeping } from "../scheduler/housekeeping.ts";
+import { isDeliberate } from "../turns/deliberate-refusal.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { DeliveryDispatcher, DeliveryDispatcherOptions } from "./delivery-dispatcher.ts";
-import { recordFailures } from "./record-failures.ts";
 import { retryDelayMs } from "./redelivery.ts";
 import type { Sender } from "./sender.ts";
 import type { SettledSends } from "./settled-sends.ts";
@@ -146,7 +146,7 @@ export class Confirmations implements Chore {
     else timers.defer(commit);
   }
 
-  /** Commits the removal of the answered calls, and keeps the refused ones for inspection. */
+  /** Commits the removal of the answered calls, and parks those that have failed. */
   #commit(): void {
     if (this.#sender.isDropped) return;
     assert(!this.#isIdle && !this.#isWaiting, "a sender has one removal under way at a time");
@@ -159,7 +159,8 @@ export class Confirmations implements Chore {
     turns.runInternal(
       addresses.ofName(this.#sender.name),
       (draft) => {
-        recordFailures(draft, over.filter(isRefused));
+        for (const { entry, error } of over.filter(isRefused))
+          if (draft.outbox.pending.has(entry)) draft.parkSent(entry, error, isDeliberate(error));
         draft.confirmSent(over.filter((call) => !isRefused(call)).map(({ entry }) => entry));
       },
       (outcome) => this.#committed(over, outcome),

@@ -13,7 +13,6 @@ import {
 } from "../envelope/feed.ts";
 import { sendOperation, type EndOperation, type Operation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
-import type { FailedSend } from "../envelope/failed-sends.ts";
 import {
   checkOutboxRoom,
   outboxBytesMax,
@@ -23,11 +22,11 @@ import {
   sendsPerCommitMax,
   type OutboxFill,
 } from "../envelope/outbox.ts";
-import type { Losses, SendFailure } from "../envelope/parked-sends.ts";
+import type { FailedSend, SendFailure } from "../envelope/parked-sends.ts";
 import { hasSpareRoom } from "../envelope/spare-room.ts";
 import { collectFields, type WholeEnvelope } from "../whole-state.ts";
 import type { Scope } from "./scope.ts";
-import { requestOf, type SendId, type SendRequest } from "../envelope/send.ts";
+import type { SendId, SendRequest } from "../envelope/send.ts";
 import type { Value } from "../../model/value.ts";
 import { ledgerChange } from "../envelope/ledger.ts";
 
@@ -99,6 +98,7 @@ export class EnvelopeDraft {
   sendUnchecked(request: SendRequest, sequence: number): number {
     const index = this.#sends++;
     this.#add(sendOperation(index, request));
+    this.#sendBytes += sendBytes(request);
     return sequence * sendsPerCommitMax + index;
   }
 
@@ -109,15 +109,6 @@ export class EnvelopeDraft {
     this.#add({ type: "confirm", ids: pairs });
   }
 
-  fail(id: SendId, error: { readonly code: string; readonly message: string }): void {
-    const entry = this.#scope.entity.outbox.get(id);
-    if (entry === undefined) return;
-    const { writer, number } = entry;
-    const { code, message } = error;
-    this.#add({ type: "fail", writer, number, ...requestOf(entry), code, message });
-    this.confirm([id]);
-  }
-
   park({ writer, number }: SendId, failure: SendFailure): void {
     this.#add({ type: "park", writer, number, ...failure });
   }
@@ -126,13 +117,8 @@ export class EnvelopeDraft {
     this.#add(ledgerChange(this.#scope.entity, this.#scope.writer, id, value));
   }
 
-  noteLosses(losses: Losses): void {
-    this.#add({ type: "losses", ...losses });
-  }
-
   /**
-   * Discards an outgoing call that its target refused. Returns the call, or `undefined` if there is
-   * none with this id.
+   * Discards a failed send. Returns the call, or `undefined` if there is none with this id.
    */
   discard(id: SendId): FailedSend | undefined {
     const { outbox } = this.#scope.entity;
@@ -142,7 +128,7 @@ export class EnvelopeDraft {
       this.confirm([id]);
       return send;
     }
-    const refusals = outbox.failures.refusalsOf(send);
+    const refusals = outbox.oldRefusals.refusalsOf(send);
     const named = refusals.map(({ writer, number, hybridTime }) => ({
       writer,
       number,
@@ -161,7 +147,7 @@ export class EnvelopeDraft {
     for (const call of records) this.#add({ type: "record", call });
     if (entries.length + failed.length > 0) this.#add({ type: "outbox", entries, failed });
     for (const send of parked.sends) this.park(send, send);
-    if (parked.losses.total > 0) this.noteLosses(parked.losses);
+    if (parked.losses.total > 0) this.#add({ type: "losses", ...parked.losses });
     this.#adopted = apart;
   }
 

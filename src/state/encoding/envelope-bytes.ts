@@ -11,7 +11,7 @@ import { DedupeTable } from "../envelope/dedupe.ts";
 import { codeOf, readCall, readOperation, writeCall, writeOperation } from "./delta-bytes.ts";
 import { DocumentSection } from "../documents/document-section.ts";
 import type { StoredParts } from "../entity-parts.ts";
-import { FailedSends, failedSendsMax } from "../envelope/failed-sends.ts";
+import { OldRefusals, oldRefusalsMax } from "../envelope/old-refusals.ts";
 import { Outbox } from "../envelope/outbox.ts";
 import { ParkedSends } from "../envelope/parked-sends.ts";
 import type { TimedSend } from "../envelope/send.ts";
@@ -50,8 +50,11 @@ export function writeEnvelope(
     writeCall(to, hashAt === undefined ? record : { ...record, received: 0, settled: 0, until: 0 });
     to.varint(record.hybridTime);
   });
-  writeSends(writer, outbox ? { entries: outbox.entries, failed: outbox.failures.kept } : noSends);
-  writeList(writer, outbox?.failures.dropped, writeTimedSend);
+  writeSends(
+    writer,
+    outbox ? { entries: outbox.entries, failed: outbox.oldRefusals.kept } : noSends,
+  );
+  writeList(writer, outbox?.oldRefusals.dropped, writeTimedSend);
   const updates = hashAt === undefined ? documentsIfAny?.updates : undefined;
   writeList(writer, updates, (to, update) => to.bytes(update));
   writeList(writer, postponed?.held, writeHeld);
@@ -68,7 +71,7 @@ export function writeEnvelope(
 export function readEnvelope(reader: ByteReader, name: string): EnvelopeParts {
   const dedupeIfAny = readDedupe(reader);
   const sends = readSends(reader);
-  const dropped = readList(reader, failedSendsMax, () => readTimedSend(reader));
+  const dropped = readList(reader, oldRefusalsMax, () => readTimedSend(reader));
   const updates = readList(reader, scalars.lengthMax, () => scalars.readBytes(reader));
   const held = readList(reader, scalars.lengthMax, () => readHeld(reader, name));
   const deferred = readList(reader, scalars.lengthMax, () => readDeferred(reader));
@@ -95,7 +98,7 @@ function outboxOf(
 ): Outbox | undefined {
   const count = entries.length + failed.length + dropped.length;
   if (count === 0 && parked === ParkedSends.none) return undefined;
-  return Outbox.of([...entries], FailedSends.of(failed, dropped), parked);
+  return Outbox.of([...entries], OldRefusals.of(failed, dropped), parked);
 }
 
 function writeHeld(writer: ByteWriter, commit: StateCommit): void {

@@ -4,17 +4,19 @@
  */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
-import { failedSendsMax, type FailedSend } from "../envelope/failed-sends.ts";
+import { oldRefusalsMax } from "../envelope/old-refusals.ts";
 import type { OutboxEntry } from "../envelope/outbox.ts";
-import { ParkedSends, type Losses, type SendFailure } from "../envelope/parked-sends.ts";
+import {
+  ParkedSends,
+  type FailedSend,
+  type Losses,
+  type SendFailure,
+} from "../envelope/parked-sends.ts";
 import type { TimedSend } from "../envelope/send.ts";
 import { readRequest, writeRequest } from "./request-bytes.ts";
 import * as scalars from "./scalar-bytes.ts";
 
-/**
- * An outbox's outgoing calls: those awaiting delivery, and those that were permanently refused and
- * not yet discarded.
- */
+/** The calls that await delivery, and an outbox's `OldRefusals`. */
 export interface Sends {
   readonly entries: readonly OutboxEntry[];
   readonly failed: readonly FailedSend[];
@@ -37,7 +39,7 @@ export function readSends(reader: ByteReader): { entries: OutboxEntry[]; failed:
     entries.push(readSend(reader));
   }
   const failed: FailedSend[] = [];
-  for (let left = reader.count(failedSendsMax, 1); left > 0; left--) {
+  for (let left = reader.count(oldRefusalsMax, 1); left > 0; left--) {
     const send = readSend(reader);
     failed.push({ ...send, code: scalars.readString(reader), message: scalars.readString(reader) });
   }

@@ -15,6 +15,11 @@ export function failedTaskRecords(field: () => StateNode | undefined): TaskRecor
   return new TaskRecords(() => asDict(field())?.children.get(root[1]), root);
 }
 
+export function failedTaskCountOf(contents: Contents): number {
+  const records = failedTaskRecords(() => contents.get(failedTasksField));
+  return (records.get("total", "count") as number | undefined) ?? 0;
+}
+
 /** Estimates the size of an entity's fields without its tables and failed tasks, in constant time. */
 export function scalarBytesOf(contents: Contents): number {
   const field = contents.get(failedTasksField);

@@ -51,6 +51,12 @@ export interface FeedCursor {
   readonly after: string;
 }
 
+/** The events that must not be dropped: all from a number on, and some pinned ones. */
+export interface HeldEvents {
+  readonly from: number;
+  readonly pinned: ReadonlySet<number>;
+}
+
 type EventTuple = readonly [string, Uint8Array, HybridTime, string, string, StoredEvent["task"]?];
 type HeadTuple = readonly [
   id: string,
@@ -277,17 +283,19 @@ export class Feed {
    * Drops the oldest events, even those that followers wait for, until `totalBytes` is at most
    * `bytesMax`. Returns the number after the last pinned event that it dropped, or 0.
    */
-  shrinkTo(bytesMax: number): number {
+  shrinkTo(bytesMax: number, held: HeldEvents): number {
     let end = 0;
     const pinned = this.keys(this.ownTable(pinsTable)).map(Number);
     for (const number of pinned.sort((a, b) => a - b)) {
+      if (number >= held.from) break;
       while (this.totalBytes > bytesMax && this.#first <= number) this.dropFirst();
       if (this.totalBytes <= bytesMax) break;
+      if (held.pinned.has(number)) continue;
       if (number < this.firstAwaited) this.#missedCount += 1;
       this.#release(number);
       end = number + 1;
     }
-    while (this.totalBytes > bytesMax && this.#first < this.#next) this.dropFirst();
+    while (this.totalBytes > bytesMax && this.#first < held.from) this.dropFirst();
     return end;
   }
 

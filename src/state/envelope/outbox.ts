@@ -8,8 +8,8 @@ import { traceparentBytes } from "../../codec/traceparent-bytes.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
-import { FailedSends, type FailedSend } from "./failed-sends.ts";
-import { ParkedSends, type Losses, type SendFailure } from "./parked-sends.ts";
+import { OldRefusals } from "./old-refusals.ts";
+import { ParkedSends, type FailedSend, type Losses, type SendFailure } from "./parked-sends.ts";
 import { SendSet } from "./send-set.ts";
 import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
 
@@ -37,15 +37,15 @@ export class Outbox {
   #pending = SendSet.empty;
   /** The totals that `loadsBy` has been asked for. A clone starts without them. */
   #loads: Map<GroupOf, Map<string, SendLoad>> | undefined = undefined;
-  #failures = FailedSends.none;
+  #oldRefusals = OldRefusals.none;
   #parked = ParkedSends.none;
   #bytes = 0;
 
   /** Builds an outbox from entries in any order and failed sends. */
-  static of(entries: OutboxEntry[], failures: FailedSends, parked = ParkedSends.none): Outbox {
+  static of(entries: OutboxEntry[], oldRefusals: OldRefusals, parked = ParkedSends.none): Outbox {
     const outbox = new Outbox();
     for (const entry of entries) outbox.add(entry);
-    outbox.#failures = failures;
+    outbox.#oldRefusals = oldRefusals;
     outbox.#parked = parked;
     return outbox;
   }
@@ -68,7 +68,7 @@ export class Outbox {
     return this.#pending.count;
   }
 
-  /** The refused and parked sends, oldest first. Every access builds the list. */
+  /** The failed sends, oldest first. Every access builds the list. */
   get failed(): readonly FailedSend[] {
     return [...eachFailed(this)];
   }
@@ -77,12 +77,12 @@ export class Outbox {
     return this.#parked;
   }
 
-  /**
-   * The outgoing calls that were permanently refused, including tombstones for those that were
-   * discarded.
-   */
-  get failures(): FailedSends {
-    return this.#failures;
+  get failedCount(): number {
+    return this.#parked.sends.count + this.#oldRefusals.shown.length;
+  }
+
+  get oldRefusals(): OldRefusals {
+    return this.#oldRefusals;
   }
 
   /** Estimated encoded bytes of the entries to be delivered. */
@@ -109,7 +109,9 @@ export class Outbox {
   }
 
   getFailed(id: SendId): FailedSend | undefined {
-    return this.#parked.sends.get(id) ?? this.#failures.shown.find((send) => isSameSend(send, id));
+    return (
+      this.#parked.sends.get(id) ?? this.#oldRefusals.shown.find((send) => isSameSend(send, id))
+    );
   }
 
   add(entry: OutboxEntry): void {
@@ -150,13 +152,13 @@ export class Outbox {
     if (this.#pending.count === 0) this.#loads = undefined;
   }
 
-  fail(failed: FailedSend): void {
-    this.#failures = this.#failures.with(failed);
+  addOldRefusal(failed: FailedSend): void {
+    this.#oldRefusals = this.#oldRefusals.with(failed);
   }
 
-  /** Discards refused sends, even if their refusals have not reached this copy yet. */
-  discard(refusals: readonly TimedSend[]): void {
-    this.#failures = this.#failures.without(refusals);
+  /** Discards old refusals, even if they have not reached this copy yet. */
+  discardOldRefusals(refusals: readonly TimedSend[]): void {
+    this.#oldRefusals = this.#oldRefusals.without(refusals);
   }
 
   /**
@@ -172,13 +174,13 @@ export class Outbox {
       for (const send of other.#parked.sends) this.park(send, send);
       this.noteLosses(other.#parked.losses);
     }
-    this.#failures = this.#failures.joined(other.#failures);
+    this.#oldRefusals = this.#oldRefusals.joined(other.#oldRefusals);
   }
 
   clone(): Outbox {
     const copy = new Outbox();
     copy.#pending = this.#pending;
-    copy.#failures = this.#failures;
+    copy.#oldRefusals = this.#oldRefusals;
     copy.#parked = this.#parked;
     copy.#bytes = this.#bytes;
     return copy;
@@ -201,12 +203,12 @@ export class Outbox {
   }
 }
 
-/** Yields the refused and the parked sends of an outbox, interleaved by `compare`. */
+/** Yields the parked sends of an outbox, interleaved by `compare` with its old refusals. */
 export function* eachFailed(
-  { failures, parked }: Pick<Outbox, "failures" | "parked">,
+  { oldRefusals, parked }: Pick<Outbox, "oldRefusals" | "parked">,
   compare = compareSends,
 ): Generator<FailedSend> {
-  const refused = [...failures.shown];
+  const refused = [...oldRefusals.shown];
   for (const send of parked.sends) {
     while (refused.length > 0 && compare(refused[0]!, send) < 0) yield refused.shift()!;
     yield send;

@@ -1,17 +1,15 @@
 /**
- * The sends of an entity that failed by accident, such as a thrown error or missing code, and now
- * wait for an operator.
+ * The sends of an entity that have failed for good, and wait until somebody retries or discards them.
  *
  * A parked send is still the entry of the outbox, with the same id. An entry only moves forward,
- * from pending to parked to removed, and a merge keeps the later stage. No merge rule limits the
- * size: the turn that parks a send removes the oldest ones, and counts them.
+ * from pending to parked to removed, and a merge keeps the later stage. A failure is always parked.
+ * What bounds the size is that a key makes no new calls to a function whose room is full.
  */
 import type { HybridTime } from "../../model/time.ts";
-import type { FailedSend } from "./failed-sends.ts";
 import { SendSet } from "./send-set.ts";
-import type { SendId, SendRequest } from "./send.ts";
+import type { SendId, SendRequest, TimedSend } from "./send.ts";
 
-/** The size limit of an entity's parked sends, as measured by `parkedBytes`. */
+/** The room for an entity's parked sends to one function, as measured by `parkedBytes`. */
 export const parkedBytesMax = 32 * 1024 * 1024;
 
 /** When and why a send failed. */
@@ -23,72 +21,86 @@ export interface SendFailure {
   readonly isRefusal?: true;
 }
 
+/**
+ * A parked send, or one of the `OldRefusals`. Those lack `failedAt`, and their `hybridTime` is when
+ * they were refused.
+ */
+export type FailedSend = TimedSend &
+  SendRequest &
+  Partial<SendFailure> &
+  Pick<SendFailure, "code" | "message">;
+
 export type ParkedSend = FailedSend & SendFailure;
 
-/** Counts the failed sends that were dropped for lack of room. Both numbers merge by maximum. */
+/**
+ * How many failed sends versions up to 0.8.0 have dropped. Both numbers merge by maximum. They stay
+ * in a key only because its stored hashes cover them.
+ */
 export interface Losses {
   readonly total: number;
-  /** Those that need no operator: deliberate refusals, and all up to the last acknowledgment. */
   readonly acknowledged: number;
 }
 
-/** An entity's parked sends and its losses. They are immutable, so that clones can share them. */
+/** An entity's parked sends. They are immutable, so that clones can share them. */
 export class ParkedSends {
-  static readonly none = new ParkedSends(SendSet.empty as SendSet<ParkedSend>, 0, {
+  static readonly none = new ParkedSends(SendSet.empty as SendSet<ParkedSend>, new Map(), {
     total: 0,
     acknowledged: 0,
   });
   readonly sends: SendSet<ParkedSend>;
-  readonly bytes: number;
+  /** The size of the sends to each function that has any. */
+  readonly bytesByFunction: ReadonlyMap<string, number>;
+  readonly bytes: number = 0;
   readonly losses: Losses;
 
-  private constructor(sends: SendSet<ParkedSend>, bytes: number, losses: Losses) {
+  private constructor(
+    sends: SendSet<ParkedSend>,
+    bytesByFunction: ReadonlyMap<string, number>,
+    losses: Losses,
+  ) {
     this.sends = sends;
-    this.bytes = bytes;
+    this.bytesByFunction = bytesByFunction;
+    for (const bytes of bytesByFunction.values()) this.bytes += bytes;
     this.losses = losses;
   }
 
-  /** The number of dropped sends that no operator has acknowledged. */
-  get lostCount(): number {
-    return this.losses.total - this.losses.acknowledged;
-  }
-
-  get needsOperator(): boolean {
-    return this.sends.count > 0 || this.lostCount > 0;
+  /** Whether the sends to a function have used up their room. */
+  isFullFor(functionName: string): boolean {
+    return (
+      this.bytes >= parkedBytesMax &&
+      (this.bytesByFunction.get(functionName) ?? 0) >= parkedBytesMax
+    );
   }
 
   /** Adds a send. If it failed on both sides of a network partition, the first failure is kept. */
   with(send: ParkedSend): ParkedSends {
     const known = this.sends.get(send);
     if (known !== undefined && !isBefore(send, known)) return this;
-    const { sends, bytes } = this.without(send);
-    return new ParkedSends(sends.with(send), bytes + parkedBytes(send), this.losses);
+    const others = this.without(send);
+    return new ParkedSends(others.sends.with(send), others.#bytesWith(send, 1), this.losses);
   }
 
   without(id: SendId): ParkedSends {
     const send = this.sends.get(id);
     if (send === undefined) return this;
-    return new ParkedSends(this.sends.without(id), this.bytes - parkedBytes(send), this.losses);
+    return new ParkedSends(this.sends.without(id), this.#bytesWith(send, -1), this.losses);
   }
 
   withLosses({ total, acknowledged }: Losses): ParkedSends {
     if (total === 0) return this;
-    return new ParkedSends(this.sends, this.bytes, {
+    return new ParkedSends(this.sends, this.bytesByFunction, {
       total: Math.max(total, this.losses.total),
       acknowledged: Math.max(acknowledged, this.losses.acknowledged),
     });
   }
 
-  /** The oldest sends, which must be dropped to make room for `added`. */
-  evictedBy(added: readonly SendRequest[]): ParkedSend[] {
-    let bytes = added.reduce((sum, send) => sum + parkedBytes(send), this.bytes);
-    const evicted: ParkedSend[] = [];
-    for (const send of this.sends) {
-      if (bytes <= parkedBytesMax) break;
-      evicted.push(send);
-      bytes -= parkedBytes(send);
-    }
-    return evicted;
+  /** The sizes after a send is added (1) or removed (−1). */
+  #bytesWith(send: SendRequest, sign: 1 | -1): ReadonlyMap<string, number> {
+    const all = new Map(this.bytesByFunction);
+    const bytes = (all.get(send.functionName) ?? 0) + sign * parkedBytes(send);
+    if (bytes === 0) all.delete(send.functionName);
+    else all.set(send.functionName, bytes);
+    return all;
   }
 }
 

@@ -20,7 +20,7 @@ export interface SendRequest {
   readonly trace?: string | undefined;
   /** The principal on whose behalf the call was sent, if any. */
   readonly principal?: string | undefined;
-  /** Marks the redelivery of a parked send, which any failure parks again. */
+  /** Marks the redelivery of a parked send. Only so many of those are in an outbox at once. */
   readonly wasParked?: true;
 }
 
@@ -48,7 +48,7 @@ export function compareSends(a: TimedSend, b: TimedSend): number {
   return a.hybridTime - b.hybridTime || a.writer - b.writer || a.number - b.number;
 }
 
-/** Orders failed sends. A refusal does not record when it was sent, but the numbers of one writer give the order. */
+/** Orders failed sends. An old refusal does not record when it was sent, but the numbers of one writer give the order. */
 export function bySendingOrder(a: TimedSend, b: TimedSend): number {
   return a.writer === b.writer ? a.number - b.number : compareSends(a, b);
 }
