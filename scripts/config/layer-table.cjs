@@ -111,7 +111,7 @@ exports.layers = {
       ...["runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
       ...["runtime/clients/access", "runtime/clients/connected-client"],
       "runtime/clients/state-access",
-      ...["runtime/outbox/record-failures", "runtime/partitions/memory-pressure-monitor"],
+      ...["runtime/outbox/failed-room", "runtime/partitions/memory-pressure-monitor"],
       ...["runtime/diagnostics/log-throttle", "runtime/diagnostics/advice"],
       "runtime/diagnostics/warn-once",
       "state/envelope/calendar",

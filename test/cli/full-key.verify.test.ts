@@ -12,12 +12,13 @@ import { until } from "../../scripts/cluster/until.ts";
 import { limits } from "../../src/model/limits.ts";
 import { maxValueDepth } from "../../src/model/value.ts";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
-import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
 import { writtenOf } from "../../src/state/plain.ts";
 import { whyBusy } from "../../src/testing/why-busy.ts";
 import { runCli } from "./cli-process.ts";
 
 const mebibyte = 1024 * 1024;
+/** One more of the largest size would fill their room. */
+const failedSendCount = 31;
 const dayMs = 24 * 3_600_000;
 const bytes = (length: number): Uint8Array => new Uint8Array(length).fill(7);
 const nested = (depth: number): Value => (depth === 0 ? 1 : [nested(depth - 1)]);
@@ -77,9 +78,9 @@ async function fill(node: LatticeNode): Promise<void> {
   await handle.timers();
   await handle.tasks();
   for (let at = 0; at < 5; at++) await handle.emit();
-  for (let at = 1; at <= failedSendsMax; at++) {
+  for (let at = 1; at <= failedSendCount; at++) {
     await handle.bounce();
-    if (at % 4 === 0)
+    if (at % 4 === 3)
       await until(
         "they are refused",
         patienceMs,
@@ -139,7 +140,7 @@ test("a key that is full in every way survives a restart, a join, a backup and a
   const first = await start("first");
   await fill(first);
   const expected = await contentsAt(first);
-  assert.ok(entityAt(first)!.encode().length > (22 + failedSendsMax) * mebibyte);
+  assert.ok(entityAt(first)!.encode().length > (22 + failedSendCount) * mebibyte);
   await state("backup", "backup");
   await state("export", "export.ndjson");
   await stopAll();

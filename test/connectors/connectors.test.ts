@@ -1,10 +1,11 @@
 /** Sources and sinks under faults, on virtual time. The broker is an array; `brokers/` has real ones. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction, event, on } from "latticework";
+import { crdt, defineFunction, event, on, type Value } from "latticework";
 import {
   defineSink,
   defineSource,
+  jetStream,
   redisStream,
   webhook,
   type OutgoingMessage,
@@ -12,6 +13,7 @@ import {
   type SourceAdapter,
 } from "latticework/connectors";
 import { createTestCluster, type TestCluster } from "latticework/testing";
+import { keptOf, messageOf } from "../../src/connectors/kept-message.ts";
 import type { UsageEvent } from "../../src/features/usage/usage-event.ts";
 import { VirtualCluster } from "../node/support/virtual-cluster.ts";
 import { caseCount, slowTest } from "../support/is-thorough.ts";
@@ -132,6 +134,70 @@ test("a message that cannot be routed or published is reported, and the next one
     assert.deepEqual([data.error, data.data], ["negative", -1]);
     break;
   }
+});
+
+for (const [form, wrap, isReadAgain] of [
+  ["a value", (text: string) => text, false],
+  ["no value", (text: string) => Buffer.from(text), true],
+] as const) {
+  test(`a message that is ${form} is kept until it can be routed, and takes effect once`, async () => {
+    const { meter } = pipeline().functions;
+    const world = { log: ["m0", "m1", "m2"], isBroken: true };
+    const from: SourceAdapter<string | Buffer> = {
+      read({ after = "0", limit }) {
+        const entries = world.log
+          .map((text, at) => ({ id: `${at + 1}`, position: `${at + 1}`, message: wrap(text) }))
+          .slice(Number(after), Number(after) + limit);
+        return Promise.resolve({ entries, position: entries.at(-1)?.position ?? after, lag: 0 });
+      },
+      locate: (id) => Promise.resolve(id),
+    };
+    function route(message: string | Buffer) {
+      const key = message.toString();
+      assert.ok(!world.isBroken || key !== "m1", "a bug");
+      return { key, input: [0, ""] as [number, string] };
+    }
+    const readings = defineSource({ from, to: meter, handler: "read", route });
+    await using cluster = await createTestCluster({ functions: { meter, readings }, nodes: 1 });
+    const counts = () =>
+      Promise.all(
+        ["m0", "m1", "m2"].map(async (key) => (await cluster.client.get("meter", key).seen())[0]),
+      );
+    const node = cluster.nodes[0]!;
+    const retry = async () => {
+      for (const { sender, id } of node.failedSends()) await node.redeliver(sender, id);
+      await cluster.advance(5_000);
+    };
+    await cluster.client.get("readings", "0").start();
+    assert.match(node.failedSends()[0]!.message, /the message 2 could not be routed: a bug/);
+    await retry();
+    assert.deepEqual([await counts(), node.failedSends().length], [[1, 0, 1], 1]);
+    world.isBroken = false;
+    const trimmed = world.log.splice(0);
+    await retry();
+    assert.equal(node.failedSends().length, isReadAgain ? 1 : 0);
+    world.log = trimmed;
+    await retry();
+    assert.deepEqual([await counts(), node.failedSends()], [[1, 1, 1], []]);
+  });
+}
+
+test("the messages of Redis and JetStream are kept whole, in their stored forms", async () => {
+  const request = { partition: "0", signal: new AbortController().signal };
+  const bytes = (text: string) => new TextEncoder().encode(text);
+  async function unpacked<M>(from: SourceAdapter<M>, message: Value): Promise<M> {
+    const whole = await messageOf(from, { id: "7", message }, request);
+    const entry = { id: "7", position: "", message: whole };
+    assert.deepEqual(keptOf(from, entry, ""), { id: "7", message });
+    return whole;
+  }
+  const pairs = [bytes("a"), bytes("1"), bytes("b"), Uint8Array.of(255)];
+  const redis = redisStream({ url: "redis://127.0.0.1:1", stream: "s" });
+  const entry = await unpacked(redis, { stream: "s", id: "7-0", pairs });
+  assert.deepEqual([entry.id, entry.fields["a"], [...entry.bytes["b"]!]], ["7-0", "1", [255]]);
+  const nats = jetStream({ servers: "nats://127.0.0.1:1", stream: "s" });
+  const stored = { subject: "a.b", sequence: 7, headers: { h: "1" }, data: bytes("[1]") };
+  assert.deepEqual((await unpacked(nats, stored)).json(), [1]);
 });
 
 test("a source waits for its broker, stops at a loss, and obeys pause and seek", async () => {

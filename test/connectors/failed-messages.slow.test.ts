@@ -127,32 +127,29 @@ test("when rejected messages fill a key, sends wait until discard", async (t) =>
   assert.deepEqual(receiver.taken.map(Number), [83]);
 });
 
-slowTest(
-  "when rejected messages fill a key, events push out the oldest, which are counted",
-  async () => {
-    const shop = defineFunction({
-      state: {},
-      events: { sold: event<string>() },
-      handlers: { tell: (ctx, number: number) => ctx.emit("sold", String(number).padEnd(250_000)) },
-    });
-    const seen: number[] = [];
-    const publish = ({ data }: OutgoingMessage) => {
-      seen.push(Number(data));
-      return Promise.resolve(seen.length <= 140 ? { rejected: "no" } : undefined);
-    };
-    const out = defineSink({ to: { publish }, follows: [on(shop.events.sold, () => "a", "put")] });
-    await using cluster = await createTestCluster({ functions: { shop, out }, nodes: 1 });
-    for (const number of numbers(140)) {
-      await cluster.client.get("shop", "1").tell(number);
-      await cluster.advance(200);
-    }
-    const sink = cluster.client.get("out", "a");
-    assert.match((await sink.status()).problem, /^134 messages .* dropped for lack of room: 6$/);
-    await sink.resend();
-    await cluster.advance(5_000);
-    assert.deepEqual(seen, [...numbers(140), ...numbers(140).slice(6)]);
-  },
-);
+slowTest("when rejected messages fill a key, events wait at their source", async () => {
+  const shop = defineFunction({
+    state: {},
+    events: { sold: event<string>() },
+    handlers: { tell: (ctx, number: number) => ctx.emit("sold", String(number).padEnd(250_000)) },
+  });
+  const seen: number[] = [];
+  const publish = ({ data }: OutgoingMessage) => {
+    seen.push(Number(data));
+    return Promise.resolve(seen.length <= 140 ? { rejected: "no" } : undefined);
+  };
+  const out = defineSink({ to: { publish }, follows: [on(shop.events.sold, () => "a", "put")] });
+  await using cluster = await createTestCluster({ functions: { shop, out }, nodes: 1 });
+  for (const number of numbers(140)) {
+    await cluster.client.get("shop", "1").tell(number);
+    await cluster.advance(200);
+  }
+  const sink = cluster.client.get("out", "a");
+  assert.match((await sink.status()).problem, /^134 messages /);
+  await sink.discard();
+  await cluster.advance(60_000);
+  assert.deepEqual(seen, numbers(140));
+});
 
 test("a sink lists the fields that earlier releases list", async () => {
   const { functions } = shopWithSink(rejectLarge);

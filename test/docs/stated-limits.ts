@@ -26,7 +26,6 @@ import { maxTableMembers } from "../../src/routing/routing-table.ts";
 import { enrolmentsMax } from "../../src/features/events/operations.ts";
 import { slowClientResyncBytes } from "../../src/runtime/clients/client-sessions.ts";
 import { documentBytesMax } from "../../src/state/documents/document-section.ts";
-import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
 import { parkedBytesMax } from "../../src/state/envelope/parked-sends.ts";
 import { eventCallsMax } from "../../src/state/envelope/feed.ts";
 import { queuedRunsMax } from "../../src/features/events/queues.ts";
@@ -76,10 +75,9 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "total size of timer inputs": bytes(timerInputBytesMax),
   "unfinished [tasks](tasks.md)": count(limits.tasksMax),
   "total size of the inputs and records of unfinished tasks": bytes(taskRecordsBytesMax),
-  "failed tasks kept": count(limits.failedTasksMax),
+  "failed tasks": count(limits.failedTasksMax),
   "total size of failed tasks": bytes(limits.failedTasksBytesMax),
-  "total size of sends kept after an error (512 bytes each, plus data)": bytes(parkedBytesMax),
-  "refused sends kept": count(failedSendsMax),
+  "failed calls to one function (512 bytes each, plus data)": bytes(parkedBytesMax),
   "`afterCommit` callbacks per handler run": count(afterCommitMax),
   "total size of a key's [tables](tables.md)": bytes(tableLimits.storedBytesMax),
   "rows written by one handler run": bytes(tableLimits.writtenBytesMax),
@@ -102,6 +100,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "matches in a watched search": count(limits.watchedMatchesMax),
   "encoded data of an event": bytes(limits.eventBytesMax),
   "events emitted by one handler run (128 bytes each, plus data)": bytes(limits.emittedBytesMax),
+  "events that wait for the declared recipients of one function": bytes(limits.feedBytesMax),
   "events retained per key (128 bytes each, plus data)": bytes(limits.feedBytesMax),
   "event deliveries in flight from one key": count(eventCallsMax),
   "total size of the event deliveries in flight from one key": bytes(outboxBytesMax / 2),

@@ -262,7 +262,7 @@ const actions: readonly Action[] = [
     else if (failed !== undefined && value === 9) draft.resendFailed(failed);
     else if (first === undefined || value < 3) draft.send(target);
     else if (value < 6) draft.confirmSent([first]);
-    else draft.failSent(first, { code: "not_found", message: "no such thing" });
+    else draft.parkSent(first, { code: "not_found", message: "no such thing" });
   },
   (draft, entity, { key, value }) => {
     const due = entity.timers[0];

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import type { CommitLike } from "../../src/state/commit-like.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
 import { outboxBytesMax, sendsMax } from "../../src/state/envelope/outbox.ts";
 import type { SendRequest } from "../../src/state/envelope/send.ts";
 
@@ -107,21 +106,6 @@ test("a full outbox refuses the turn, and one that could never hold it says so",
   assert.throws(() => turn(Entity.create("f/k"), 1, both), neverFits);
 });
 
-test("finally refused calls are kept for inspection, the newest 128 of them", () => {
-  const entity = Entity.create("f/k");
-  for (let count = 0; count < failedSendsMax + 5; count += 1) {
-    turn(entity, 1, (draft) => draft.send(target(String(count))));
-    turn(entity, 1, (draft) => {
-      draft.failSent(entity.outbox.entries[0]!, { code: "not_found", message: "no such shop" });
-    });
-  }
-  const { failed, entries } = Entity.decode("f/k", entity.encode()).outbox;
-  assert.equal(entries.length, 0);
-  assert.equal(failed.length, failedSendsMax);
-  assert.equal(failed[0]!.key, "5");
-  assert.equal(failed.at(-1)!.code, "not_found");
-});
-
 const trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
 test("the trace of a sent call is kept with it, in changes, in copies and where copies merge", () => {
@@ -162,7 +146,7 @@ test("a call that was refused for good keeps its trace, and is sent anew in it",
   });
   change((draft) => {
     for (const sent of entity.outbox.entries) {
-      draft.failSent(sent, { code: "not_found", message: "no such thing" });
+      draft.parkSent(sent, { code: "not_found", message: "no such thing" });
     }
   });
   const decoded = Entity.decode("f/k", copy.encode());

@@ -31,10 +31,6 @@ const changes: readonly ((draft: Draft, message: string) => void)[] = [
   (draft) => {
     for (const send of draft.outbox.failed.slice(0, 1)) draft.resendFailed(send);
   },
-  (draft) => {
-    const { total } = draft.outbox.parked.losses;
-    draft.noteLosses({ total: total + 2, acknowledged: total });
-  },
 ];
 
 test("parked sends depend only on the set of commits, whether they are applied or merged", () => {
@@ -83,7 +79,7 @@ test("stored parked sends are read from commits and images, and survive a backup
   turn(restored, 4, (draft) => draft.adoptEnvelope(wholeEnvelopeOf(saved)));
   for (const { outbox } of [replayed, Entity.decode(name, bytesOf(frozen.image)), restored]) {
     const { failed, count, parked } = outbox;
-    assert.deepEqual([failed.length, count, parked.lostCount], [1, 0, 2]);
+    assert.deepEqual([failed.length, count, parked.losses], [1, 0, { total: 3, acknowledged: 1 }]);
     const failure = { number: 1_024, failedAt: 2, code: "handler_error", message: "a bug" };
     assert.deepEqual(failed[0], { ...failed[0], ...request, ...failure });
   }
@@ -91,7 +87,6 @@ test("stored parked sends are read from commits and images, and survive a backup
 
 test("a deleted key is not forgotten while it has parked sends", () => {
   const entity = Entity.decode(name, bytesOf(frozen.image));
-  turn(entity, 2, (draft) => draft.noteLosses({ total: 3, acknowledged: 3 }));
   turn(entity, 2, (draft) => draft.delete());
   assert.equal(entity.mayBeReaped(Infinity), false);
   turn(entity, 2, (draft) => draft.discardFailed(entity.outbox.failed[0]!));

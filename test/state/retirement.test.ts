@@ -304,7 +304,7 @@ for (const [terms, since] of whiles) {
       ["l"],
     );
     stream.turn((draft, entity) => {
-      draft.failSent(entity.outbox.entries[0]!, { code: "not_found", message: "gone" });
+      draft.parkSent(entity.outbox.entries[0]!, { code: "not_found", message: "gone" });
     });
     assert.equal(stream.primary.outbox.entries.length, 0);
     assert.equal(stream.primary.outbox.failed.length, 1);

@@ -37,7 +37,9 @@ export function awaitsOnExpire(
   functionName: string,
   entity: Entity,
 ): boolean {
-  return entity.lapsedAt === 0 && registry.hasOperation(functionName, expireOperation);
+  if (entity.lapsedAt > 0) return false;
+  // Code that has yet to be deployed may have one.
+  return !registry.has(functionName) || registry.hasOperation(functionName, expireOperation);
 }
 
 /** Lets an operator's retry of a failed task begin an expired key anew, as a handler would. */

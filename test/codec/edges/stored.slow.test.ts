@@ -79,7 +79,7 @@ test("edge values are refused at once, or kept everywhere", async (t) => {
 
   await t.test("in records that nodes of 0.7.0 can read", () => {
     const replica = primaryOf(bank).parts.partitions.replica(0)!;
-    const failed = keys.flatMap((key) => failedTasksOf(replica.glance(`keeper/${key}`), 0).all());
+    const failed = keys.flatMap((key) => failedTasksOf(replica.glance(`keeper/${key}`)).all());
     assert.notDeepEqual(failed, []);
     for (const task of failed.map((one) => recordsOf(one)))
       assert.ok([task.get("end"), ...task.list("step").values()].every(isValue), task.start.name);

@@ -241,7 +241,7 @@ describe("operators of connectors", requires("redis-server"), () => {
     assert.equal(await get("meter", "all")["sum"]!(), 15_000);
   });
 
-  test("are told how many events a sink has missed beyond its backlog", async (t) => {
+  test("lose no event while a sink's broker is away, because its source is held back", async (t) => {
     const redis = await startRedis(t);
     const project = new Project(t, {
       "functions.mjs": `${imports}
@@ -258,17 +258,21 @@ describe("operators of connectors", requires("redis-server"), () => {
     await redis.kill();
     const node = await project.start();
     const camera = (await project.connect([node]))("camera", "a");
-    for (let count = 0; count < 100; count++) await camera["shoot"]!();
-    const view = async () =>
-      ((await (await fetch(httpOf(node, "admin/overview"))).json()) as Overview).connectors![0]!;
-    assert.ok((await view()).dropped > 0, "drops show while the broker is still away");
+    const shoot = () =>
+      camera["shoot"]!().then(
+        () => true,
+        () => false,
+      );
+    let shotCount = 0;
+    while (shotCount < 100 && (await shoot())) shotCount += 1;
+    assert.ok(shotCount > 40 && shotCount < 100, `${shotCount} were accepted`);
     await redis.start();
-    await until("all are accounted for", patienceMs, async () => {
-      const { passed, dropped } = await view();
-      return passed + dropped >= 100;
+    await until("all are published", patienceMs, async () => {
+      const { connectors } = (await (
+        await fetch(httpOf(node, "admin/overview"))
+      ).json()) as Overview;
+      return connectors![0]!.passed >= shotCount;
     });
-    const { passed, dropped } = await view();
-    assert.deepEqual([passed + dropped, await redis.client.xLen("shots")], [100, passed]);
-    assert.ok(passed >= 45 && dropped > 0, `${passed} passed`);
+    assert.equal(await redis.client.xLen("shots"), shotCount);
   });
 });

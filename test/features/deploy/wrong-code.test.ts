@@ -3,13 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, event, on } from "latticework";
 import { defineSource, type SourceAdapter } from "latticework/connectors";
-import { connectorsOf } from "../../../src/gateway/views/connectors.ts";
 import { refusedOf } from "../../../src/gateway/views/refused.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
 import { pendingWorkOf } from "../../../src/node/reports/pending-work.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
-test("a one-off timer that throws runs once and is kept for redelivery, unlike one that refuses or repeats", async () => {
+test("a one-off timer that throws runs once and is kept for redelivery, unlike one that repeats", async () => {
   let isBroken = true;
   let runCount = 0;
   const alarm = defineFunction({
@@ -18,14 +17,12 @@ test("a one-off timer that throws runs once and is kept for redelivery, unlike o
       set(ctx) {
         ctx.schedule("ring", { inMs: 10 }, 7);
         ctx.schedule("ring", { every: 1_000 }, 0);
-        ctx.schedule("refuse", { inMs: 10 });
       },
       ring(ctx, by: number) {
         if (by === 7) runCount += 1;
         if (isBroken) throw new Error("broken");
         ctx.state.sum.add(by);
       },
-      refuse: (ctx) => ctx.fail("failed_precondition", "no"),
     },
     queries: { sum: ({ state }) => state.sum.value },
   });
@@ -62,7 +59,6 @@ test("a source reports recent skips, and does not route with code that was repla
   await cluster.form(["a"], { functions: { shop, orders } });
   const node = cluster.node("a");
   const source = node.get<typeof orders>("orders", "0");
-  const troubles = async () => (await cluster.settled(connectorsOf(node, anybody))).troubles;
   await cluster.settled(source.start());
   await cluster.sleep(500);
   node.parts.registry.replace({ shop, orders: sourceOf(() => ({ key: "1" })) });
@@ -70,12 +66,10 @@ test("a source reports recent skips, and does not route with code that was repla
   await cluster.sleep(3_000);
   const { read, rejected } = await cluster.settled(source.pause());
   assert.deepEqual([read, rejected], [3, 2]);
-  assert.match(
-    (await troubles())[0]!.what,
-    /orders\/0 has recently skipped.*: 2 with ids from 1 to 2/,
+  assert.deepEqual(
+    node.failedSends({}).map(({ input }) => (input as { id: string }).id),
+    ["1", "2"],
   );
-  await cluster.sleep(15 * 60_000);
-  assert.deepEqual(await troubles(), []);
 });
 
 test("a key's pending work includes the events that wait for a stuck follower", async () => {

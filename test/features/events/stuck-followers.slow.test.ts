@@ -99,8 +99,8 @@ for (const way of ["on", "ctx.follow"]) {
       assert.deepEqual(await shop.got("stuck"), range(400));
     });
 
-    for (const hearsGaps of [true, false]) {
-      const sequel = hearsGaps ? "gets the state" : "continues with the rest";
+    for (const hearsGaps of way === "on" ? [true] : [true, false]) {
+      const sequel = hearsGaps ? "gets the state" : "one failed call says so";
       it(`alone misses events when the feed is full, and ${sequel}`, async () => {
         await using shop = await open({ hearsGaps });
         const node = shop.cluster.node("node-1");
@@ -108,10 +108,11 @@ for (const way of ["on", "ctx.follow"]) {
           node.stats().functions.reduce((sum, { events }) => sum + events![of], 0);
         for (const number of range(60)) await shop.place(orders([number], to, 200_000));
         const missed = total("missed");
-        assert.match(
-          node.status().followers!.problem,
-          new RegExp(`customer .*\\(${missed} so far`),
+        const reports = node.failedSends().map(({ target, message }) => `${target}: ${message}`);
+        const report = new RegExp(
+          `^customer/stuck: .* missed ${missed} events of shop/s up to 20.*$`,
         );
+        assert.match(reports.join("\n"), hearsGaps ? /^$/ : report);
         await shop.recover();
         await shop.place(orders([60], to));
         const gap = JSON.stringify({ missed: 58, state: { count: 60 } });
@@ -119,8 +120,9 @@ for (const way of ["on", "ctx.follow"]) {
         assert.deepEqual(await shop.got("stuck"), [0, 1, ...rest, 60]);
         assert.deepEqual(await shop.got("ann"), range(61));
         assert.deepEqual([total("waiting"), total("kept")], [0, 5]);
-        await shop.cluster.skip(3_700_000);
-        assert.equal(node.status().followers, undefined);
+        for (const { sender, id } of node.failedSends()) await node.redeliver(sender, id);
+        await shop.cluster.advance(5_000);
+        assert.equal(node.failedSends().length, reports.length, "a retry cannot bring them back");
       });
     }
   });
@@ -142,6 +144,19 @@ describe("stuck keys", () => {
       await shop.place([...orders([number], ["stuck"], 20_000), ...orders([0], ["ann"], 200_000)]);
     await shop.recover();
     assert.deepEqual(await shop.got("stuck"), range(60));
+  });
+
+  it("that are declared recipients hold up their source rather than miss events", async () => {
+    await using shop = await openShop({ nodes: 3 });
+    let count = 0;
+    await assert.rejects(async () => {
+      for (; count < 60; count++) await shop.place(orders([count], ["stuck", "ann"], 200_000));
+    }, /its events that wait for customer fill their room/);
+    assert.ok(count > 40, `${count} were accepted`);
+    shop.cluster.crash(shop.cluster.primaryOf("shop", "s"));
+    await shop.recover();
+    await shop.place(orders([count], ["stuck", "ann"], 200_000));
+    for (const key of ["stuck", "ann"]) assert.deepEqual(await shop.got(key), range(count + 1));
   });
 
   it("of a sink delay no other key of that sink", async () => {

@@ -18,7 +18,7 @@ for (const [limit, count, bytes] of variants([
   ["size", 100, limits.failedTasksBytesMax / 90],
   ["number", limits.failedTasksMax + 1, 0],
 ])) {
-  test(`beyond the limit on their ${limit}, the oldest failed tasks are dropped and counted`, () => {
+  test(`beyond the limit on their ${limit}, failed tasks are still kept, and their room is full`, () => {
     const entity = Entity.create(entityName("order", "o"));
     function commit(change: (failed: FailedTasks) => void): void {
       const draft = new Draft({ entity, shape: {}, writer: 1, hybridTime: entity.hybridTime + 1 });
@@ -35,26 +35,21 @@ for (const [limit, count, bytes] of variants([
     };
     for (let at = 1; at <= count; at += 1)
       commit((failed) =>
-        failed.add({ ...task, id: `${at}`, token: `t${at}`, failedAt: at }, false, at),
+        failed.add({ ...task, id: `${at}`, token: `t${at}`, failedAt: at }, false),
       );
 
-    const failed = failedTasksOf(entity, count);
-    assert.ok(failed.droppedCount > 0 && failed.count > count * 0.8);
-    assert.deepEqual(
-      [failed.all().length, failed.droppedCount],
-      [failed.count, count - failed.count],
-    );
-    assert.ok(failed.all().every(({ failedAt }) => failedAt > failed.droppedCount));
+    const failed = failedTasksOf(entity);
+    assert.deepEqual([failed.all().length, failed.count, failed.share > 1], [count, count, true]);
     assert.ok(Math.abs(scalarBytesOf(entity.contents)) < 512);
-    commit((kept) => kept.trim(failed.trimAt));
-    assert.ok(entity.isBlank);
+    commit((kept) => kept.all().forEach((each) => kept.remove(each)));
+    assert.ok(!entity.hasFailedTasks);
   });
 }
 
 test("a failed task that format 10 has stored can be read and retried", () => {
   const image = readFileSync(path.join(import.meta.dirname, "failed-task.format-10.bin"));
   const entity = Entity.decode(entityName("order", "o"), new Uint8Array(image));
-  const kept = failedTasksOf(entity, 0);
+  const kept = failedTasksOf(entity);
   const failed = kept.withId("one")!;
   assert.deepEqual([kept.count, failed.step, failed.retryCount], [1, "charge", 1]);
   const draft = new Draft({ entity, shape: {}, writer: 1, hybridTime: entity.hybridTime + 1 });
@@ -70,7 +65,7 @@ test("a failed task that format 10 has stored can be read and retried", () => {
 
 test("the marks that format 10 has stored for replays and retries can be read", () => {
   const image = readFileSync(path.join(import.meta.dirname, "task-marks.format-10.bin"));
-  const kept = failedTasksOf(Entity.decode(entityName("order", "o"), new Uint8Array(image)), 0);
+  const kept = failedTasksOf(Entity.decode(entityName("order", "o"), new Uint8Array(image)));
   const full = recordsOf(kept.withId("full")!);
   assert.deepEqual([full.get("full"), full.get("superseded")], [true, true]);
   assert.ok(full.notes(["go"])[0]![2] > full.start.at);

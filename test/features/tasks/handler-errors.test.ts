@@ -98,15 +98,15 @@ describe("a task whose onEnd throws", () => {
     assert.deepEqual([world.ends.at(-1)?.status, detail()], ["done", null]);
   });
 
-  it("is not kept after ctx.fail", async () => {
+  it("is kept after ctx.fail too", async () => {
     const { world, detail } = await ended("done", { refuses: true });
-    assert.deepEqual([world.ends.length, detail()], [1, null]);
+    assert.deepEqual([world.ends.length, detail()?.status], [1, "failed"]);
   });
 
   it("can be read as format 10 has stored it", () => {
     const image = readFileSync(path.join(import.meta.dirname, "failed-on-end.format-10.bin"));
     const entity = Entity.decode(entityName("order", "o"), new Uint8Array(image));
-    const kept = failedTasksOf(entity, 0).withId("one")!;
+    const kept = failedTasksOf(entity).withId("one")!;
     assert.deepEqual([kept.endedAs, kept.operatorMessage], ["done", ofOnEnd]);
     assert.equal(endOf(recordsOf(kept)).result, "receipt");
   });

@@ -361,13 +361,12 @@ describe("a retry", () => {
 });
 
 describe("a failed task", () => {
-  it("is removed after a week, also by a new primary", async () => {
+  it("is still kept after weeks, also by a new primary", async () => {
     await using run = await failed(charge);
     await run.cluster.skip(6 * dayMs);
     run.cluster.crash(run.cluster.primaryOf("order", "o"));
+    await run.cluster.skip(9 * dayMs);
     assert.equal((await run.key.failed()).length, 1);
-    await run.cluster.skip(2 * dayMs);
-    assert.deepEqual(await run.key.failed(), []);
   });
 
   it("can be discarded by onEnd", async () => {

@@ -35,7 +35,7 @@ function stage() {
     clusterNow,
     random: () => 0.5,
     perform: (task, end) => {
-      const name = `${task.entity} ${task.timer.id}${task.isRefused ? " refused" : ""}`;
+      const name = `${task.entity} ${task.timer.id}${task.failure ? " refused" : ""}`;
       begun.push({ name, task, at: time.now, end });
     },
     refused: ({ entity }) => refused.push(entity),

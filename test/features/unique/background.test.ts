@@ -70,7 +70,7 @@ test("a failed claim in background work is kept, or counted, like any error", as
   );
   for (const name of ["page/task", "page/onEnd"])
     assert.match(
-      failedTasksOf(entity(name), 0).all()[0]!.error.message,
+      failedTasksOf(entity(name)).all()[0]!.error.message,
       /another key holds this name/,
     );
   const { all } = turns.meter.failures;

@@ -33,7 +33,6 @@ function entry(number: number, key = "main"): OutboxEntry {
 }
 
 /** A store of failed sends that never has to drop one. */
-const roomy = { evictedBy: () => [], countEvictedBy: () => 0 };
 
 type End = LatticeError | { retryInMs: number };
 
@@ -101,7 +100,7 @@ class Stage {
     const ids: number[] = [];
     let refused = 0;
     change({
-      outbox: { pending: { has: () => true }, parked: roomy, failures: roomy },
+      outbox: { pending: { has: () => true } },
       confirmSent: (sent: readonly SendId[]) => ids.push(...sent.map(({ number }) => number)),
       parkSent: ({ number }: SendId) => (refused += Number(ids.push(number) > 0)),
     });

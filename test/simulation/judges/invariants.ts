@@ -58,6 +58,7 @@ export const invariants = {
   C38: "rows are refused only because of a fault",
   C39: "what a timer, an expiry, a task or a send asks for takes effect once, with the values that its run committed",
   C40: "a timer that was cancelled well before it was due calls nobody",
+  C41: "each accepted send, event and task succeeds or is listed as failed, also if its key is gone",
   X1: "a transaction between any keys takes effect once on all of them or on none, also in a restored copy",
   X2: "it has taken effect if it was answered, and has not if it was refused or reported as not run",
   X3: "transactions, plain calls and linearizable reads are strictly serializable",

@@ -1,4 +1,4 @@
-/** Failed work is kept or counted, never neither. */
+/** Failed work is kept until it succeeds or is discarded. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Client } from "../../../src/client/client.ts";
@@ -7,7 +7,6 @@ import { failedQueryOf } from "../../../src/gateway/views/failed-query.ts";
 import { failedOf } from "../../../src/gateway/views/failed.ts";
 import { overviewOf } from "../../../src/gateway/views/overview.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
-import { failedNotes } from "../../../src/views/failed-work.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 async function open() {
@@ -37,7 +36,10 @@ async function open() {
       },
       ask(ctx, count: number) {
         for (let at = 0; at < count; at++) ctx.send(show, `s${at}`).refuse();
+        ctx.delete();
       },
+      remind: (ctx): void => void ctx.schedule("decline", { inMs: 100 }),
+      decline: (ctx) => ctx.fail("failed_precondition", "closed"),
     },
     queries: { seats: (ctx) => ctx.state.seats.value },
     onExpire(ctx) {
@@ -53,7 +55,7 @@ async function open() {
   await cluster.form(["a", "b", "c"], {
     functions,
     partitionCount: 4,
-    buggify: { lapsedKeptMs: 10_000 },
+    buggify: { lapsedKeptMs: 10_000, tombstoneMs: 10_000 },
   });
   const node = () => [...cluster.nodes.values()][0]!.node;
   const all = () => [...cluster.nodes.values()].flatMap((each) => each.node.failedSends({}));
@@ -140,21 +142,26 @@ test("a failed whileConnected can be retried", async () => {
   assert.equal(await stage.taken(), 100);
 });
 
-test("dropped refusals are counted, also after a crash, and leave the cluster healthy", async () => {
+test("all refused sends outlast a crash and the deletion of their sender", async () => {
   await using stage = await open();
   const { cluster, hold, list } = stage;
   for (const count of [100, 200]) await cluster.settled(hold("june").ask(count));
   await cluster.sleep(3_000);
-  const overview = () => cluster.settled(overviewOf(stage.node(), anybody));
-  const { healthy, refusedSendCount, evictedRefusalCount } = await overview();
-  assert.deepEqual([healthy, refusedSendCount, evictedRefusalCount], [true, 128, 172]);
+  const { healthy, refusedSendCount } = await cluster.settled(overviewOf(stage.node(), anybody));
+  assert.deepEqual([healthy, refusedSendCount], [true, 300]);
   const [host] = [...cluster.nodes].find(([, { node }]) => node.failedSends({}).length > 0)!;
   cluster.crash(host);
-  await cluster.sleep(10_000);
-  assert.match(failedNotes(await list()).join("\n"), /Not kept: 172 older refusals/);
-  await stage.resolveAll("discardFailed");
-  assert.equal((await overview()).evictedRefusalCount, undefined);
-  await cluster.settled(hold("june").ask(128));
-  await cluster.sleep(3_000);
-  assert.equal((await overview()).evictedRefusalCount, 172);
+  await cluster.sleep(120_000);
+  assert.equal((await list()).count, 300);
+});
+
+test("a one-off timer whose handler refuses is kept", async () => {
+  await using stage = await open();
+  await stage.cluster.settled(stage.hold("ann").remind());
+  await stage.cluster.sleep(1_000);
+  const { items } = await stage.list();
+  assert.deepEqual(
+    items.map(({ kind, name }) => [kind, name]),
+    [["timer", "decline"]],
+  );
 });
