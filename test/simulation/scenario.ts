@@ -122,7 +122,7 @@ export interface Scenario {
   /** Bursts of sends and events between a few keys. If there are any, ambushes and backups add more. */
   readonly flowBurstCount: number;
   /** Calls that leave sends, events and tasks to keys that then expire or are deleted. */
-  readonly errandCount: number;
+  readonly parcelCount: number;
   /** How often all nodes change one table at the same time. */
   readonly tableBurstCount: number;
   /** Bursts of calls that compete for unique values. */
@@ -406,7 +406,7 @@ function drawScenario(seed: number): Scenario {
     transactionBurstCount: seededRandom(seed, "transaction count")() < 0.6 ? 0 : 12,
     transferBurstCount: seededRandom(seed, "transfer bursts")() < transferShare ? 8 : 0,
     flowBurstCount: drawFlowBursts(seededRandom(seed, "flow bursts")),
-    errandCount: seededRandom(seed, "errand count")() < 0.25 ? 12 : 0,
+    parcelCount: seededRandom(seed, "parcel count")() < 0.25 ? 12 : 0,
     tableBurstCount: drawTableBursts(seededRandom(seed, "table bursts")),
     claimBurstCount: seededRandom(seed, "claim bursts")() < claimShare ? 16 : 0,
     watchedCallCount: seededRandom(seed, "watched calls")() < watchedShare ? 30 : 0,

@@ -34,7 +34,7 @@ import { committedEntity } from "./judges/committed-entity.ts";
 import { DeployCalls } from "./workload/deploy-calls.ts";
 import { shopFunctions } from "./workload/deploy-functions.ts";
 import { Editors, editedFunctions } from "./workload/editors.ts";
-import { ErrandCalls, errandFunctions } from "./workload/errand-calls.ts";
+import { ParcelCalls, parcelFunctions } from "./workload/parcel-calls.ts";
 import { FlowCalls } from "./workload/flow-calls.ts";
 import { flowFunctions } from "./workload/flow-functions.ts";
 import { judgeFlow } from "./judges/flow-judge.ts";
@@ -149,7 +149,7 @@ class Simulation {
   #watched: WatchedCalls | undefined;
   readonly #deploys: DeployCalls | undefined;
   readonly #flow: FlowCalls;
-  readonly #errands: ErrandCalls;
+  readonly #parcels: ParcelCalls;
   readonly #backups: Backups;
   readonly #transactions: TransactionCalls;
   readonly #transfers: TransferCalls;
@@ -164,7 +164,7 @@ class Simulation {
     this.#records = records;
     this.#lost = lost;
     this.#flow = new FlowCalls(cluster, scenario);
-    this.#errands = new ErrandCalls(cluster, scenario);
+    this.#parcels = new ParcelCalls(cluster, scenario);
     this.#transfers = new TransferCalls(cluster, scenario);
     this.#backups = new Backups(cluster, scenario, [this.#flow, this.#transfers]);
     this.#tasks = tasks;
@@ -201,7 +201,7 @@ class Simulation {
       ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
       ...(scenario.transferBurstCount > 0 && transferFunctions(1)),
       ...(scenario.flowBurstCount > 0 && flowFunctions),
-      ...(scenario.errandCount > 0 && errandFunctions),
+      ...(scenario.parcelCount > 0 && parcelFunctions),
       ...(scenario.tableBurstCount > 0 && tableFunctions),
       ...(scenario.watchedCallCount > 0 && watchedFunctions(1, scenario.watchedDeadlineMs)),
       ...(scenario.deployCount > 0 && shopFunctions(1)),
@@ -316,7 +316,7 @@ class Simulation {
       this.#tasks.start(this.#cluster, workload.protectedClient);
       this.#transactions.start(workload.protectedClient);
       this.#flow.start(workload.protectedClient);
-      this.#errands.start(workload.protectedClient);
+      this.#parcels.start(workload.protectedClient);
       this.#transfers.start(workload.protectedClient, faults);
       this.#tables.start();
       this.#unique.start(this.#cluster);
@@ -410,7 +410,7 @@ class Simulation {
     const motion = await this.#motion?.finish(() => this.#judgeRest(healedAt));
     await this.#editors?.finish(() => this.#judgeRest(healedAt));
     const tasks = await this.#tasks.finish(workload.protectedClient);
-    await this.#errands.finish(() => this.#judgeRest(healedAt));
+    await this.#parcels.finish(() => this.#judgeRest(healedAt));
     await this.#watched?.finish(() => this.#judgeRest(healedAt));
     await this.#deploys?.finish(() => this.#judgeRest(healedAt));
     await this.#searches?.finish(() => this.#judgeRest(healedAt));
@@ -429,7 +429,7 @@ class Simulation {
       (name) =>
         deleted.has(name) ||
         SearchCalls.mayGo(name) ||
-        ErrandCalls.mayGo(name) ||
+        ParcelCalls.mayGo(name) ||
         [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls, RenewalCalls].some((one) =>
           one.mayGo(name),
         ),
@@ -446,7 +446,7 @@ class Simulation {
     this.#tables.judge(history);
     this.#editors?.judge(history, this.#violations);
     this.#judgeFlow(history);
-    this.#errands.judge(history, this.#violations);
+    this.#parcels.judge(history, this.#violations);
     this.#unique.judge(this.#cluster, history, this.#violations);
     this.#renewals.judge(this.#violations);
     await this.#judgeWatchers(workload, final);

@@ -237,7 +237,7 @@ class JobWriter {
 
   #closed({ keys }: Scope): Step {
     const dice = this.#dice;
-    // Nothing is kept of a timer that calls `ctx.fail`, so nobody could retry it.
+    // Timers only throw. A refusal would be kept and retried in the same way.
     const isTimer = keys.length === 1 && ["timer", "onExpire"].includes(this.#head.caller);
     return {
       type: "fail",

@@ -1,5 +1,5 @@
 /**
- * C41: no accepted work disappears. An errand's key sends, emits and starts tasks, and then expires or
+ * C41: no accepted work disappears. A parcel's key sends, emits and starts tasks, and then expires or
  * deletes itself. Each piece of that work is either booked by the logbook, or listed as failed work.
  * The functions have default settings.
  */
@@ -22,15 +22,15 @@ import type { Scenario } from "../scenario.ts";
 import type { SimulatedClient } from "./workload.ts";
 
 const ttlMs = 2_000;
-/** Errands with tasks let their keys expire. The others delete theirs, which would cancel tasks. */
+/** Parcels with tasks let their keys expire. The others delete theirs, which would cancel tasks. */
 const keys = { expiring: ["a", "b"], deleted: ["x"] } as const;
 
 /** One piece of work, and what its handler does with it. */
 type Piece = { readonly name: string; readonly fate: "done" | "refused" | "broken" };
 type Job = Piece & { readonly sleepMs: number };
-type Errand = Record<"sends" | "events", Piece[]> & Record<"told" | "quiet", Job[]>;
+type Parcel = Record<"sends" | "events", Piece[]> & Record<"told" | "quiet", Job[]>;
 
-const errand = defineFunction({
+const parcel = defineFunction({
   ttlMs,
   state: { count: crdt.counter() },
   events: { ran: event<Piece>() },
@@ -42,7 +42,7 @@ const errand = defineFunction({
     },
   },
   handlers: {
-    run(ctx, { sends, events, told, quiet }: Errand): void {
+    run(ctx, { sends, events, told, quiet }: Parcel): void {
       ctx.state.count.add(1);
       for (const piece of sends) ctx.send(logbook, "main").book(piece);
       for (const piece of events) ctx.emit("ran", piece);
@@ -58,7 +58,7 @@ const errand = defineFunction({
 
 const logbook = defineFunction({
   state: { booked: crdt.map(crdt.counter()) },
-  follows: [on(errand.events.ran, () => "main", "book")],
+  follows: [on(parcel.events.ran, () => "main", "book")],
   handlers: {
     book(ctx, { name, fate }: Piece): void {
       if (fate === "refused") ctx.fail("failed_precondition", "declined");
@@ -68,12 +68,12 @@ const logbook = defineFunction({
   },
 });
 
-export const errandFunctions = { errand, logbook };
+export const parcelFunctions = { parcel, logbook };
 
-export class ErrandCalls {
+export class ParcelCalls {
   readonly #cluster: SimulatedCluster;
   readonly #scenario: Scenario;
-  /** The names of the pieces of the errands that were answered. */
+  /** The names of the pieces of the parcels that were answered. */
   readonly #accepted: string[] = [];
   #unansweredCount = 0;
 
@@ -83,12 +83,12 @@ export class ErrandCalls {
   }
 
   static mayGo(name: string): boolean {
-    return name.startsWith("errand/");
+    return name.startsWith("parcel/");
   }
 
   start({ client }: SimulatedClient): void {
-    const { seed, errandCount, durationMs } = this.#scenario;
-    const random = seededRandom(seed, "errands");
+    const { seed, parcelCount, durationMs } = this.#scenario;
+    const random = seededRandom(seed, "parcels");
     let pieceCount = 0;
     const pieces = (kind: string, length: number, fate?: Piece["fate"]): Job[] =>
       Array.from({ length }, () => ({
@@ -96,11 +96,11 @@ export class ErrandCalls {
         fate: fate ?? (["done", "done", "refused", "broken"] as const)[randomBelow(random, 4)]!,
         sleepMs: randomBelow(random, 3 * ttlMs),
       }));
-    for (let at = 0; at < errandCount; at++) {
+    for (let at = 0; at < parcelCount; at++) {
       const taskCount = random() < 0.7 ? 1 : 0;
       const among = taskCount > 0 ? keys.expiring : keys.deleted;
       const key = among[randomBelow(random, among.length)]!;
-      const work: Errand = {
+      const work: Parcel = {
         sends: random() < 0.03 ? pieces("send", 150, "refused") : pieces("send", 2),
         events: pieces("event", 2),
         told: pieces("told", taskCount),
@@ -112,13 +112,11 @@ export class ErrandCalls {
     }
   }
 
-  /** Waits until every errand is answered, and its key has expired. */
+  /** Waits until every parcel is answered, and its tasks have ended. */
   async finish(rest: () => Promise<void>): Promise<void> {
-    if (this.#scenario.errandCount === 0) return;
+    if (this.#scenario.parcelCount === 0) return;
     const { time } = this.#cluster;
     await time.run({ untilAt: time.now + 60_000, condition: () => this.#unansweredCount === 0 });
-    // Each step of a task renews the key's time to live.
-    await time.sleep(5 * ttlMs);
     await rest();
   }
 
@@ -128,10 +126,10 @@ export class ErrandCalls {
     const entity = committedEntity(nodes, "logbook/main") ?? Entity.create("logbook/main");
     const { booked } = plainOf(entity, logbook.state);
     const failedCalls = nodes
-      .flatMap((node) => node.failedSends({ function: "errand", limit: 100_000 }))
+      .flatMap((node) => node.failedSends({ function: "parcel", limit: 100_000 }))
       .map(({ input }) => (input as Piece).name);
     const failedTasks = keys.expiring
-      .flatMap((key) => failedTasksOf(committedEntity(nodes, `errand/${key}`)).all())
+      .flatMap((key) => failedTasksOf(committedEntity(nodes, `parcel/${key}`)).all())
       .map(({ id }) => id);
     for (const name of this.#accepted) {
       const count = (booked[name] ?? 0) + failedCalls.filter((each) => each === name).length;
@@ -141,10 +139,10 @@ export class ErrandCalls {
     }
   }
 
-  async #run(client: Client<typeof errandFunctions>, key: string, work: Errand): Promise<void> {
+  async #run(client: Client<typeof parcelFunctions>, key: string, work: Parcel): Promise<void> {
     this.#unansweredCount += 1;
     try {
-      await client.get("errand", key).run(work);
+      await client.get("parcel", key).run(work);
       this.#accepted.push(...Object.values(work).flatMap((all) => all.map(({ name }) => name)));
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
