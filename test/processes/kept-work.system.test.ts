@@ -42,7 +42,7 @@ async function open(t: TestContext, version: string) {
     list,
     listed: (count: number) =>
       until(`${count} items are listed`, patienceMs, async () => (await list()).count === count),
-    async arrived(balances: Record<string, number>) {
+    arrived: async (balances: Record<string, number>) => {
       for (const [key, balance] of Object.entries(balances)) {
         const has = async () => (await node.get("account", key).balance()) === balance;
         await until(`${key} has ${balance}`, patienceMs, has);

@@ -4,6 +4,7 @@
  */
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
+import { isoTime } from "../../platform/iso-time.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
@@ -105,7 +106,7 @@ function textOf({ follower, source, count, until }: MissedEvents): string {
   const [who, amount] = isKey(follower)
     ? [follower, count]
     : [`the keys of ${follower} that follow`, `up to ${count}`];
-  const what = `missed ${amount} events of ${source} up to ${new Date(until).toISOString()}`;
+  const what = `missed ${amount} events of ${source} up to ${isoTime(until)}`;
   return `${who} fell too far behind, and ${what}; they are gone, so make up for them and discard this`;
 }
 

@@ -4,6 +4,7 @@
  */
 import { DataError } from "../../model/data-error.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Draft } from "../../state/draft.ts";
 
 interface OneOff {
   readonly id: string;
@@ -25,7 +26,7 @@ export function checkLateTimers(turn: Turn): void {
   const draft = turn.draft!;
   if (timers === undefined || draft.setsExpiry || draft.lapses || draft.showsOther) return;
   const ttlMs = turn.operation.function.settings.ttlMs!;
-  const expireAt = draft.hasExpired || draft.isDeleted ? 0 : (draft.entity.expireAt ?? 0);
+  const expireAt = presentExpiryOf(draft);
   for (const { id, at, delayMs } of timers) {
     if (at < expireAt || draft.timers.get(id)?.at !== at) continue;
     if (delayMs >= ttlMs) {
@@ -36,4 +37,9 @@ export function checkLateTimers(turn: Turn): void {
     // The key must live to see the timer. But timers that set each other would keep it for ever.
     if (turn.request.trigger?.caller.type !== "timer") draft.touch();
   }
+}
+
+/** The expiry that the key had before the turn, if it still counts, and otherwise 0. */
+function presentExpiryOf({ hasExpired, isDeleted, entity }: Draft): number {
+  return hasExpired || isDeleted ? 0 : (entity.expireAt ?? 0);
 }

@@ -139,11 +139,11 @@ test("watchers see an expired entity go, also those of a query", async () => {
   assert.ok(passedMs > minuteMs - 100 && passedMs < minuteMs + 1_000, String(passedMs));
 });
 
-test("a timer that is due after the expiry is gone with the entity", async () => {
+test("a timer that is due after the expiry is refused, and an earlier one fires", async () => {
   await using cluster = await start(4);
   const [a, b] = [cluster.client.get("cart", "a"), cluster.client.get("cart", "b")];
   for (const handle of [a, b]) await handle.add("tea");
-  await a.remind(2 * minuteMs);
+  await assert.rejects(a.remind(2 * minuteMs), { code: "invalid_argument" });
   await b.remind(minuteMs / 2);
   await cluster.advance(minuteMs + minuteMs / 4);
   assert.deepEqual([await a.count(), await b.count()], [0, 2]);

@@ -23,7 +23,7 @@ const order = defineFunction({
   },
 });
 
-test("a failed task is a warning if its onEnd has handled it, and otherwise a problem until its key expires", async () => {
+test("a failed task is a warning if its onEnd has handled it, and otherwise a problem, even once its key has expired", async () => {
   const cluster = new VirtualCluster();
   await cluster.form(["a", "b", "c"], { functions: { order }, partitionCount: 16 });
   const node = cluster.node("a");
@@ -41,8 +41,5 @@ test("a failed task is a warning if its onEnd has handled it, and otherwise a pr
 
   await cluster.settled(node.get<typeof order>("order", "1").expire());
   await cluster.sleep(3_100);
-  assert.doesNotMatch(
-    JSON.stringify(await cluster.settled(doctorOf(node, anybody))),
-    /failed task/,
-  );
+  assert.match(JSON.stringify(await cluster.settled(doctorOf(node, anybody))), /4 failed tasks/);
 });
