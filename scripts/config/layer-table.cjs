@@ -314,6 +314,7 @@ exports.featureUses = {
   backup: ["timers", "events", "deploy", "search", "tasks", "unique"],
   broadcast: ["watch"],
   bucket: ["backup", "deploy"],
+  connectors: ["events"],
   deploy: ["migration", "search"],
   documents: ["migration"],
   events: ["migration"],
