@@ -111,7 +111,7 @@ exports.layers = {
       ...["runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
       ...["runtime/clients/access", "runtime/clients/connected-client"],
       "runtime/clients/state-access",
-      ...["runtime/outbox/record-failures", "runtime/partitions/memory-pressure-monitor"],
+      ...["runtime/outbox/failed-room", "runtime/partitions/memory-pressure-monitor"],
       ...["runtime/diagnostics/log-throttle", "runtime/diagnostics/advice"],
       "runtime/diagnostics/warn-once",
       "state/envelope/calendar",
@@ -323,7 +323,7 @@ exports.featureUses = {
   jobs: ["migration"],
   "lost-partitions": ["backup", "bucket", "deploy", "events", "unique"],
   search: ["watch", "migration", "transactions"],
-  tasks: ["timers", "events", "search"],
+  tasks: ["timers", "events", "expiry", "search"],
   transactions: ["events"],
   watch: ["migration"],
 };
