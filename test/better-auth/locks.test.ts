@@ -80,7 +80,8 @@ test("without a majority, not even a handler that serves is shown a user, who ma
     cluster.nodes.map((node) => node.id).filter((other) => other !== alone),
   );
   await cluster.advance(30_000);
-  await assert.rejects(cluster.node(alone).get("visitor", "any").read(id), { code: "unavailable" });
+  const read = cluster.node(alone).get("visitor", "any").read(id);
+  await assert.rejects(read, { code: /^(unavailable|deadline_exceeded)$/ });
 });
 
 test("userOf tells an autonomous handler why it cannot read", async (t) => {

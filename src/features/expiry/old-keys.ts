@@ -10,6 +10,7 @@ import { hybridTimeToMs } from "../../model/time.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
+import { claimsField, isHiddenField } from "../../state/crdt/field-tag.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { isProvisional, provisionalExpiry } from "../../state/envelope/expiry.ts";
@@ -150,8 +151,7 @@ export class OldKeys {
     if (!registry.has(functionName) || entity.isReserved) return false;
     if (this.#ttlMsOf(functionName) === undefined)
       return isProvisional(entity.expireAt) && !entity.hasExpired(expiryNow());
-    const holdsSomething = !entity.isBlank || (entity.feedIfAny !== undefined && !entity.dead);
-    return holdsSomething && entity.expireAt === undefined;
+    return entity.expireAt === undefined && wasWritten(entity);
   }
 
   /** The expiry that a wrong key should have, if any. */
@@ -175,6 +175,12 @@ export class OldKeys {
       );
     });
   }
+}
+
+/** Whether a key holds something whose write would have set an expiry. Timers and tasks set none. */
+function wasWritten({ contents, documentsIfAny, feedIfAny, dead }: Entity): boolean {
+  if (documentsIfAny !== undefined || (feedIfAny !== undefined && !dead)) return true;
+  return contents.entries(false).some(([field]) => !isHiddenField(field) || field === claimsField);
 }
 
 function countKey(counts: Map<string, OldKeyCount>, name: EntityName, expireAt: number): void {

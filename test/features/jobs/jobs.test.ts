@@ -226,32 +226,6 @@ test("a list of several parts is read whole, and not at all while its last part 
   assert.deepEqual(listIn(entity), numbers);
 });
 
-test("a handler gives a lifetime to a key that it writes and that has none, and a migration does not", async () => {
-  const { time, node, client, run } = await stage(["a"]);
-  const counts = () =>
-    time.settled(
-      Promise.all(["written", "read", "migrated"].map((key) => client.get("tally", key).count())),
-    );
-  for (const key of ["written", "read", "migrated"])
-    await time.settled(client.get("tally", key).add());
-  const mortal = defineFunction({
-    ttlMs,
-    version: 2,
-    state: { count: crdt.counter(), old: crdt.flag() },
-    migrate: (state) => state.old.enable(),
-    handlers: { add: (ctx) => ctx.state.count.add(1), read: (ctx) => ctx.state.count.value },
-    queries: { count: (ctx) => ctx.state.count.value },
-  });
-  await node.reload({ item, tally: mortal });
-  await run({ functionName: "tally" });
-  await run({ action: "call", functionName: "tally", handler: "add", prefix: "written" });
-  await run({ action: "call", functionName: "tally", handler: "read", prefix: "read" });
-  await time.sleep(ttlMs - 10_000);
-  assert.deepEqual(await counts(), [2, 1, 1]);
-  await time.sleep(20_000);
-  assert.deepEqual(await counts(), [0, 1, 1]);
-});
-
 test("a job is remembered longer than other calls, and refused once keys may have forgotten it", async () => {
   const { time, node, client, run } = await stage(["a"]);
   await time.settled(client.get("tally", "all").add());

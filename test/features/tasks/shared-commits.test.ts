@@ -103,6 +103,8 @@ describe("the commits of a task", () => {
     it(`take ${positions} positions of the stream for ${what}`, async () => {
       const s = await stage(functionsWith(work));
       await s.time.settled(s.job().add(null));
+      // Without the lease that this query gets, a turn that only reads would take a position.
+      await s.counts();
       await s.time.sleep(200);
       const before = s.replica().progress!.position;
       await s.time.settled(s.job().start(onEnd));
