@@ -55,7 +55,9 @@ export function walk(
   world.log = log;
   const callCount = 2 + (seed % 4);
   for (let call = 0; call < callCount; call++) {
-    const some = random() < 0.7 ? 2 : random() < 0.3 ? "all" : 1 + Math.floor(random() * 3);
+    const wish = random() < 0.7 ? 2 : random() < 0.3 ? "all" : 1 + Math.floor(random() * 3);
+    // A node refuses a call that asks for more copies than there are owners.
+    const some = wish === "all" ? wish : Math.min(wish, replicas);
     const acks = hasDisks && random() < 0.7 ? "durable" : some;
     world.calls.push({
       call,

@@ -35,7 +35,7 @@ async function linesOf(bank: Bank, cut?: string): Promise<string[]> {
   const slices = primaryOf(bank).readPartition(0, {
     functions: undefined,
     after: "",
-    form: "values",
+    form: cut === undefined ? "values" : "images",
     cut,
   });
   return (await bank.time.settled(collect(slices))).flat().map(lineOf);

@@ -108,6 +108,9 @@ test("an unprotected call that only broadcasts needs no other node, and leaves n
   const handle = (await cluster.connect({ protection: false })).get("room", "a");
   const next = nextOf(handle.broadcasts());
   await cluster.advance(500);
+  // The first call gets the primary its lease.
+  await handle.say("first");
+  assert.equal(await next(), "first");
   const others = cluster.nodes.filter(({ id }) => id !== cluster.primaryOf("room", "a"));
   for (const { id } of others) cluster.pause(id);
   await handle.with({ timeoutMs: 50 }).say("cursor");

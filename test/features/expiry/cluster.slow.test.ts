@@ -192,7 +192,8 @@ test("whoever calls an expired entity first lets its onExpire run first", async 
   cluster.pause(one!);
   cluster.pause(other!);
   await cluster.advance(minuteMs);
-  const calls = [1, 2].map((pieces) => a.reserve({ pieces, forMs: minuteMs }));
+  const strict = a.with({ whenSplit: "refuse" });
+  const calls = [1, 2].map((pieces) => strict.reserve({ pieces, forMs: minuteMs }));
   cluster.resume(one!);
   cluster.resume(other!);
   assert.deepEqual((await Promise.all(calls)).toSorted(), [1, 3]);

@@ -136,27 +136,25 @@ for (const mode of ["throw", "misroute"]) {
   });
 }
 
-test("refusals push out only refusals, which is not a problem", async () => {
+test("refusals are all kept beside failures, in order", async () => {
   const { code, order, all, overview } = await open(["a", "b", "c"]);
   await order("throw", 5);
   await order("refuse", 130);
-  assert.deepEqual(await all("retry"), [133]);
-  assert.deepEqual(code.taken.slice(0, 6), [0, 1, 2, 3, 4, 7]);
+  assert.deepEqual(await all("retry"), [135]);
+  assert.deepEqual(code.taken, upTo(135));
   assert.deepEqual((await overview()).troubles, []);
 });
 
-test("a full sender drops its oldest calls, and keeps the rest beyond its own expiry", async () => {
+test("a full sender refuses further sends, and keeps its calls beyond its own expiry", async () => {
   const { cluster, code, ann, order, all, overview } = await open(["a"]);
   for (let round = 0; round < 7; round += 1) await order("throw", 10, large);
+  const { findings } = await cluster.settled(doctorOf(cluster.node("a"), anybody));
+  assert.ok(findings.some(({ what, isGood }) => !isGood && what.includes("cart/ann")));
+  await assert.rejects(order("throw", 1), /fill their room/);
   await cluster.settled(ann.lapse());
   await cluster.sleep(600_000);
   await all("retry");
-  assert.deepEqual(code.taken, upTo(70).slice(7));
-  const { what } = (await overview()).troubles[0]!;
-  assert.match(what, /^7 refused sends dropped/);
-  const { findings } = await cluster.settled(doctorOf(cluster.node("a"), anybody));
-  assert.equal(findings.find((finding) => finding.what === what)?.isGood, false);
-  await all("discard");
+  assert.deepEqual(code.taken, upTo(70));
   assert.deepEqual((await overview()).troubles, []);
 });
 
