@@ -123,7 +123,8 @@ test("options are checked when they are given", () => {
     { traceparent: [traceparent] },
   ];
   for (const options of wrong) refuses(() => loose.with(options), "invalid_argument", /must be/);
-  loose.with({ signal: new AbortController().signal, ordered: true, idempotencyKey: "a" });
+  refuses(() => loose.with({ ordered: true }), "invalid_argument", /only for httpClient/);
+  loose.with({ signal: new AbortController().signal, idempotencyKey: "a" });
 });
 
 test("a trace context is taken as the header has it, and a malformed one begins anew", async () => {

@@ -72,7 +72,7 @@ async function pauseIfAsked(
   if (!(await pauseCluster(cluster, dryRun ? { "dry-run": "" } : {})))
     throw new UsageError(
       "--no-timers pauses the whole cluster, so it needs one that is empty or paused, and this one has keys: " +
-        'import without the flag, and first remove "timers" and "expiresAt" from the lines if you do not want them',
+        "import without the flag, and the keys get the timers and expiry times of their lines",
     );
   if (!dryRun)
     terminal.comment(`The cluster is paused: its ${heldWork} wait for latticework resume.`);

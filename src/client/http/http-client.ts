@@ -107,6 +107,7 @@ export function httpClient<F>(options: HttpClientOptions): HttpClient<F> {
   const source: HandleCallee = {
     call: (request) => explainingLoops(request, send(request)),
     watch: () => needsConnection("watches"),
+    takesOrdered: true,
   };
   const inLoop =
     (loop: Loop = {}) =>

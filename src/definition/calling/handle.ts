@@ -22,6 +22,7 @@ import type { AnyFunction, FunctionDefinition, IsStateless } from "../function-d
 import type { InternalMark } from "../internal.ts";
 import type { Plain } from "../kinds.ts";
 import { didYouMean, quote } from "../checks/known-names.ts";
+import { invalid } from "../checks/options.ts";
 import { lazyObjects, type LazyMethod } from "./lazy-objects.ts";
 import { losesArguments, tooManyArguments } from "./one-input.ts";
 import type { Arguments, Result } from "./operation-types.ts";
@@ -189,6 +190,8 @@ export interface HandleCallee {
    */
   readonly call: (call: HandleCall) => Promise<unknown>;
   readonly watch: (watch: HandleWatch) => Watch<unknown>;
+  /** Whether calls take the option `ordered`. */
+  readonly takesOrdered?: true;
   /**
    * The function's handler and query names, if known. Other names are refused without asking a
    * node.
@@ -311,8 +314,15 @@ const makeHandle = lazyObjects<HandleState>({
   own: {
     with:
       ({ source, functionName, key, options }) =>
-      (added: CallOptions) =>
-        makeHandle({ source, functionName, key, options: mergeCallOptions(options, added) }),
+      (added: CallOptions) => {
+        const merged: HttpCallOptions = mergeCallOptions(options, added);
+        if (merged.ordered === true && source.takesOrdered !== true)
+          throw invalid(
+            ".with",
+            "ordered is only for httpClient: leave it out, or await each call",
+          );
+        return makeHandle({ source, functionName, key, options: merged });
+      },
     watch:
       ({ source, functionName, key, options }) =>
       (query?: string, input?: unknown, ...extra: unknown[]) => {
