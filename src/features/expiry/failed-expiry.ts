@@ -1,7 +1,8 @@
 /**
- * The calls from a key to itself that run on its expired state: an `onExpire` that has failed, and the
- * `onEnd` of its tasks. The expired state stays for as long as such a call does, unless the key is
- * written or deleted. For that case the call carries a copy of the state.
+ * The calls from a key to itself that run on its expired state: an `onExpire` that has failed, the
+ * `onEnd` of its tasks, and the timers that it did not live to run. The expired state stays for as long
+ * as such a call does, unless the key is written or deleted. For that case the call carries a copy of
+ * the state.
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
 import {
@@ -9,7 +10,7 @@ import {
   expireAgainOperation,
   expireOperation,
 } from "../../definition/expiry.ts";
-import { splitEntityName } from "../../model/ids.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
@@ -27,7 +28,7 @@ import { migrate } from "../migration/migration.ts";
 
 /** A larger state is not copied, since the call has to fit into the outbox. */
 const copiedBytesMax = 512 * 1024;
-/** The limit on the copies for all tasks of a key together. */
+/** The limit on the copies for all tasks of a key together, and on those for all its timers. */
 const allCopiedBytesMax = 4 * 1024 * 1024;
 
 /** The input of such a call. */
@@ -36,6 +37,12 @@ interface Expiry {
   readonly state?: WholeState;
   /** The encoded input of the handler, unless that is `onExpire`. */
   readonly input?: Uint8Array;
+}
+
+interface HandlerCall {
+  readonly handler: string;
+  readonly principal: string;
+  readonly input: Uint8Array;
 }
 
 /** Returns the call to keep if `timer` is the `onExpire` of `entity`. */
@@ -48,14 +55,29 @@ export function keptExpiry({ operation }: EntityTimer, entity: Entity, runtime: 
 /** Returns the sends that run some handlers of an expired entity on its last state. */
 export function callsAfterExpiry(
   entity: Entity,
-  calls: readonly { handler: string; principal: string; input: Uint8Array }[],
+  calls: readonly HandlerCall[],
   runtime: Runtime,
 ): SendRequest[] {
   if (calls.length === 0) return [];
   const bytesMax = Math.min(copiedBytesMax, allCopiedBytesMax / calls.length);
-  const expiry = expiryOf(entity, bytesMax, runtime);
+  return sendsOn(entity.name, expiryOf(entity, bytesMax, runtime), calls);
+}
+
+/** Returns the sends that run some handlers on the expired state on which `turn` runs. */
+export function callsOnSameState(
+  { name, request }: Turn,
+  calls: readonly HandlerCall[],
+  { values }: Runtime,
+): SendRequest[] {
+  if (calls.length === 0) return [];
+  const expiry = values.decode(request.input) as unknown as Expiry;
+  const fits = request.input.length * calls.length <= allCopiedBytesMax;
+  return sendsOn(name, fits ? expiry : { at: expiry.at }, calls);
+}
+
+function sendsOn(name: EntityName, expiry: Expiry, calls: readonly HandlerCall[]): SendRequest[] {
   return calls.map(({ handler, principal, input }) => ({
-    ...splitEntityName(entity.name),
+    ...splitEntityName(name),
     operation: afterExpiryPrefix + handler,
     input: encoded({ ...expiry, input }),
     ...(principal && { principal }),
@@ -67,7 +89,8 @@ function expiryOf(entity: Entity, bytesMax: number, { registry }: Runtime): Expi
   const lean = entity.clone();
   lean.contents.forget(taskRecordsField);
   lean.contents.forget(failedTasksField);
-  const at = entity.expireAt!;
+  // A provisional expiry is rounded up when it lapses.
+  const at = Math.ceil(entity.expireAt!);
   if (lean.stateBytes > bytesMax || lean.unreadBytes > 0) return { at };
   const known = registry.has(functionName) ? registry.find(functionName).shape : {};
   return { at, state: wholeStateOf(lean, stateShape(known).fields) };

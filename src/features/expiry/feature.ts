@@ -1,6 +1,7 @@
 /** Expiry: `ttlMs`, `ctx.expireIn` and `onExpire`. */
 import type { Feature } from "../../runtime/feature.ts";
 import { timersFeature } from "../timers/feature.ts";
+import { keepExpiredTimers } from "./expired-timers.ts";
 import { ExpirySweep } from "./expiry-sweep.ts";
 import { failedExpiry, keptExpiry } from "./failed-expiry.ts";
 import { expiryInTurns, timerCountOf, timersOf } from "./expiry-turns.ts";
@@ -18,6 +19,7 @@ export const expiryFeature: Feature = (runtime) => {
   return {
     ...expiryInTurns(runtime, (name) => driver.delivery.expiryIsAwaited(name)),
     ...failedExpiry(runtime),
+    beforeCommit: (turn) => keepExpiredTimers(runtime, turn),
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;
       const { name, expireAt } = entity;

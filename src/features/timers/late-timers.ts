@@ -1,6 +1,7 @@
 /**
- * A key's timers end when it expires, so a one-off timer that is due after the key's `ttlMs` is
- * refused. That is checked when the handler has returned, because it may yet call `ctx.expireIn`.
+ * A key's timers cannot fire once it has expired, so a one-off timer that is due after the key's
+ * `ttlMs` is refused. That is checked when the handler has returned, because it may yet call
+ * `ctx.expireIn`.
  */
 import { DataError } from "../../model/data-error.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";

@@ -10,7 +10,7 @@ import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const ttlMs = 10_000;
 
-async function open(onExpire?: "keeps once" | "deletes") {
+async function open(onExpire?: "keeps once" | "deletes" | "cancels") {
   const world = { isBroken: false, restarts: false, chargeCount: 0, expiryCount: 0 };
   const log = defineFunction({
     state: { lines: crdt.register<string[]>([]) },
@@ -46,11 +46,23 @@ async function open(onExpire?: "keeps once" | "deletes") {
         if (keepMs !== undefined) ctx.expireIn(keepMs);
       },
       ring: (ctx) => ctx.send(log, "all").add("ring"),
+      plan(ctx, { handler, inMs }: { handler: string; inMs: number }) {
+        ctx.schedule(handler, { inMs, id: "plan" });
+      },
+      warn: (ctx) => void ctx.schedule("refund", { inMs: 0.8 * ttlMs, id: "plan" }),
+      refund: (ctx) => ctx.send(log, "all").add(`refund of ${ctx.state.items.value}`),
+      attend(ctx) {
+        ctx.schedule("ring", { every: 2 * ttlMs });
+        ctx.whileConnected("ring");
+      },
+      idle(_ctx, _count: number) {},
+      clear: (ctx, _count: number) => ctx.delete(),
     },
     queries: { items: (ctx) => ctx.state.items.value },
     ...(onExpire && {
-      onExpire(ctx: { delete(): void; expireIn(ms: number): void }) {
+      onExpire(ctx: { delete(): void; expireIn(ms: number): void; cancelTimer(id: string): void }) {
         if (onExpire === "deletes") ctx.delete();
+        else if (onExpire === "cancels") ctx.cancelTimer("plan");
         else if (world.expiryCount++ === 0) ctx.expireIn(ttlMs);
       },
     }),
@@ -74,6 +86,10 @@ async function open(onExpire?: "keeps once" | "deletes") {
     lines: () => run(node.get<typeof log>("log", "all").lines()),
     failed: async () =>
       (await items()).map(({ kind, name, code }) => `${kind} ${name!} ${code!}`).sort(),
+    async retryAll() {
+      for (const { sender, id } of node.failedSends({})) await run(node.redeliver(sender, id));
+      await cluster.sleep(1_000);
+    },
     entity: () => node.parts.partitions.replica(0)!.glance("cart/ann"),
     [Symbol.asyncDispose]: () => cluster.end(),
   };
@@ -201,4 +217,57 @@ test("a timer within ttlMs fires even if its handler has written nothing", async
   await stage.run(stage.key.remind({ inMs: 0.5 * ttlMs }));
   await stage.cluster.sleep(ttlMs);
   assert.deepEqual(await stage.lines(), ["ring"]);
+});
+
+for (const onExpire of [undefined, "keeps once", "deletes"] as const) {
+  test(`a timer that its key does not live to see is kept once (onExpire: ${onExpire})`, async () => {
+    await using stage = await open(onExpire);
+    const { cluster, key, run } = stage;
+    stage.world.expiryCount = 1;
+    await run(key.plan({ handler: "warn", inMs: 0.8 * ttlMs }));
+    await cluster.sleep(120_000);
+    await run(key.add(7));
+    assert.deepEqual(await stage.failed(), ["timer refund cancelled"]);
+    await stage.retryAll();
+    assert.deepEqual(
+      [await stage.lines(), await stage.failed(), await run(key.items())],
+      [["refund of 2"], [], 7],
+    );
+  });
+}
+
+for (const first of ["add", "idle", "clear"] as const) {
+  test(`an overdue timer is kept once if "${first}" is the first to reach its expired key`, async () => {
+    await using stage = await open();
+    const { cluster, node, key, run } = stage;
+    await run(key.plan({ handler: "warn", inMs: 0.8 * ttlMs }));
+    const resume = node.parts.turns.pause();
+    const call = key.with({ timeoutMs: 60_000 })[first](7);
+    await cluster.sleep(ttlMs + 1_000);
+    resume();
+    await run(call);
+    await cluster.sleep(120_000);
+    assert.deepEqual(await stage.failed(), ["timer warn cancelled"]);
+    // What the retry schedules on the expired state is kept in turn.
+    await stage.retryAll();
+    assert.deepEqual(await stage.failed(), ["timer refund cancelled"]);
+    await stage.retryAll();
+    assert.deepEqual([await stage.lines(), await stage.failed()], [["refund of 2"], []]);
+  });
+}
+
+test("a timer is kept if ctx.expireIn ends its key first", async () => {
+  await using stage = await open();
+  await stage.run(stage.key.remind({ inMs: 5_000, keepMs: 1_000 }));
+  await stage.cluster.sleep(120_000);
+  assert.deepEqual([await stage.lines(), await stage.failed()], [[], ["timer ring cancelled"]]);
+});
+
+test("repeating timers, whileConnected and what onExpire cancels leave no failed work", async () => {
+  await using stage = await open("cancels");
+  const { cluster, key, run } = stage;
+  await run(Promise.all([key.attend(), key.plan({ handler: "warn", inMs: 0.8 * ttlMs })]));
+  await cluster.sleep(120_000);
+  assert.deepEqual([await stage.lines(), await stage.failed()], [[], []]);
+  assert.equal(stage.entity()?.stateBytes ?? 0, 0);
 });
