@@ -33,7 +33,12 @@ const waiter = defineFunction({
     },
   },
 });
-const functions = { list, waiter };
+const cart = defineFunction({
+  whenSplit: "serve",
+  state: { count: crdt.counter() },
+  handlers: { add: (ctx) => ctx.state.count.add(1) },
+});
+const functions = { list, waiter, cart };
 type Cluster = TestCluster<typeof functions>;
 
 const start = (seed = 1): Promise<Cluster> => createTestCluster({ functions, partitions: 4, seed });
@@ -111,3 +116,45 @@ test("a chain that waits for a later call to its first key lets that call pass, 
   assert.deepEqual(await Promise.all(codes), ["ok", "ok"]);
   assert.deepEqual(await handle.items(), [1, 2]);
 });
+
+for (const [options, downCount] of [
+  [{ acks: 3 }, 1],
+  [{ acks: 3, idempotencyKey: "pay" }, 1],
+  [{ whenSplit: "refuse" }, 2],
+] as const) {
+  test(`a call that is refused for ${JSON.stringify(options)} does not hold up calls that need less`, async () => {
+    await using cluster = await start();
+    const handle = cluster.client.get("cart", "a");
+    await handle.add();
+    await cluster.settled();
+    for (const node of cluster.ownersOf("cart", "a").slice(-downCount)) cluster.crash(node);
+    await cluster.advance(15_000);
+    // An idle primary notices the loss only at its next call.
+    await handle.add();
+    const startedAt = cluster.time.now;
+    const refused = [1, 2].map(() => codeOf(handle.with(options).add()));
+    for (let count = 0; count < 20; count++) await handle.add();
+    assert.deepEqual(await Promise.all(refused), ["unavailable", "unavailable"]);
+    assert.ok(cluster.time.now - startedAt < 2_000);
+  });
+}
+
+for (const acks of [undefined, 3]) {
+  test(`calls with equal options all run, in order, after a spell without a majority (acks: ${acks})`, async () => {
+    for (const seed of upTo(caseCount(8))) {
+      await using cluster = await start(seed);
+      const handle = cluster.client.get("list", "a").with({ acks });
+      await handle.items();
+      cluster.split(...cluster.nodes.map(({ id }) => [id]));
+      await cluster.advance(15_000);
+      const calls: Promise<unknown>[] = [];
+      for (const item of upTo(100)) {
+        calls.push(handle.add(item));
+        if (item === 20) cluster.heal();
+        await cluster.advance(50);
+      }
+      await Promise.all(calls);
+      assert.deepEqual(await handle.items(), upTo(100), `seed ${seed}`);
+    }
+  });
+}

@@ -144,12 +144,15 @@ export function answeredLongAgo(turn: Turn): LatticeError {
   return turnError(turn, "failed_precondition", `${why}; it was not run again`);
 }
 
-/** The wait that this error asks for outlasts the call, so the caller does not retry it. */
 export function overtaken(turn: Turn): LatticeError {
   const why = "it was refused at first, and a later call of this client has run since";
-  const { arrivedAt, deadlineAt } = turn.request;
-  const retryAfterMs = Math.ceil(deadlineAt - arrivedAt) + overloadRetryMs;
-  return turnError(turn, "overloaded", `${why}; ${nothing}`, { retryAfterMs });
+  return notRetried(turn, turnError(turn, "overloaded", `${why}; ${nothing}`));
+}
+
+/** Makes an error ask for a wait that outlasts the call, so the caller does not retry it. */
+export function notRetried({ request }: Turn, error: LatticeError): LatticeError {
+  const retryAfterMs = Math.ceil(request.deadlineAt - request.arrivedAt) + overloadRetryMs;
+  return withDetails(error, { retryAfterMs });
 }
 
 export function cannotRemember(turn: Turn): LatticeError {
