@@ -186,13 +186,14 @@ export class Watches {
   }
 
   #attach(session: WatchSession): void {
-    const { links } = this.#options;
+    const { links, table } = this.#options;
     const { target, tried } = session;
     const link = links.route(target.partition, tried);
     // Not ready yet: `routesChanged` is called when it is, or when it takes too long.
     if (link?.isReady !== true) return;
-    // After a refusal the watch looks for the new primary first.
-    const isDetour = tried.length === 0 && !links.isPrimary(target.partition, link);
+    // After a refusal the watch looks for the new primary first, but only among the listed nodes.
+    const mayDetour = tried.length === 0 || !table.listed.has(link.node);
+    const isDetour = mayDetour && !links.isPrimary(target.partition, link);
     session.subscribe(link, !links.direct || (isDetour && !links.isOfNode));
   }
 
@@ -281,15 +282,17 @@ export class Watches {
     }
     session.problem = end.message;
     const { table, links } = this.#options;
-    const slot = links.slotOf(link);
-    if (slot >= 0) session.tried = [...session.tried, slot];
+    // All nodes without a slot count as one, which bounds the attempts at unlisted nodes.
+    const tried = (session.tried = [...session.tried, links.slotOf(link)]);
     if (end.primary !== "" && end.primary !== link.node) table.learnPrimary(partition, end.primary);
-    if (end.code === "not_owner" && links.hasOther(partition, session.tried)) this.#attach(session);
+    const hasOther = links.hasOther(partition, tried) || links.unlisted(tried);
+    if (end.code === "not_owner" && hasOther) this.#attach(session);
     else this.#later(session);
   }
 
   #later(session: WatchSession): void {
-    const { platform } = this.#options;
+    const { platform, links } = this.#options;
+    links.dialUnlisted();
     const delayMs = fullJitterMs(watchBackOff, session.failures, platform.random);
     session.failures += 1;
     session.tried = [];

@@ -77,7 +77,12 @@ export class WatchedQueries {
         this.#running.delete(selection);
         if (principal === undefined && metadata.isPersonal)
           this.#options.watchers.divide(selection, runsAs, this.#runtime.platform.clock.now());
-        done(queryOutcome(outcome, metadata.isStuck));
+        const isDegraded =
+          this.#runtime.partitions.replica(address.partition)?.serving === "degraded";
+        if (isDegraded && outcome.type === "failed" && outcome.error.code === "unavailable") {
+          // Another node may have a majority, so the client must look for it instead of waiting here.
+          done({ type: "failed", code: "not_owner", message: outcome.error.message });
+        } else done(queryOutcome(outcome, metadata.isStuck));
       },
     });
     if (selection.isRunning) this.#running.set(selection, turn);
