@@ -97,6 +97,25 @@ export function diskFails(process: ProcessId, peers: Peers): boolean {
 }
 
 /**
+ * The processes whose disks fail, in the first set that has too few other members within reach to
+ * keep a change (rule 23). It is empty if there is no such set.
+ */
+export function blockingDisks(owners: Owners, self: ProcessId, peers: Peers): ProcessId[] {
+  const mayKeep: Test = (owner) => {
+    const voice = voiceOf(owner, peers);
+    if (voice === undefined || diskFails(voice, peers)) return false;
+    return voice === self || peers.reachable(voice);
+  };
+  for (const { processes } of [owners, ...owners.previous]) {
+    if (disksAgree(processes, mayKeep, peers)) continue;
+    const voices = processes.flatMap((owner) => voiceOf(owner, peers) ?? []);
+    const failing = voices.filter((voice) => diskFails(voice, peers));
+    if (failing.length > 0) return failing;
+  }
+  return [];
+}
+
+/**
  * Whether `self` may lead without writing its term to disk. This is allowed if its disk is failing,
  * and every owner is either `self` or a dead process whose disk `self` took over (rule 30).
  */

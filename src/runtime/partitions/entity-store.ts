@@ -156,6 +156,10 @@ export class EntityStore implements Store {
     return this.#partitions.replica(partition)?.isKept(name) === true;
   }
 
+  blockingDisks({ partition }: EntityAddress): readonly string[] {
+    return this.#partitions.replica(partition)?.blockingDisks ?? [];
+  }
+
   confirm(address: EntityAddress, acks: OwnAcks, turn: Confirmed): void {
     if (!this.#waitsForOwnDisk(acks) && address.opened?.isAlone === true) {
       turn.confirmed(alone);

@@ -140,8 +140,13 @@ export class TurnAnswers {
     const { address } = turn.request;
     let acks = this.#confirmAcks(turn);
     if (turn.operation.isQuery) {
-      // A query does not wait until the changes of other keys are on disk.
-      if (acks === "kept" && store.isKept?.(address) !== false) acks = "majority";
+      if (waitsForDisks(acks) && store.isKept?.(address) === false) {
+        const nodes = store.blockingDisks?.(address) ?? [];
+        if (nodes.length > 0) return this.#end(turn, failed(failures.notOnDisk(turn, nodes)));
+      } else if (acks === "kept") {
+        // A query does not wait until the changes of other keys are on disk.
+        acks = "majority";
+      }
       turn.answer!.isDurable = store.readsDurably?.(address) === true;
     }
     if (mustConfirmTerm(turn, this.#services)) store.confirmTerm(address, acks, turn);

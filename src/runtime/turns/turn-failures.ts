@@ -118,6 +118,13 @@ export function disksFail(turn: Turn): LatticeError {
   return turnError(turn, "unavailable", `${disksFailText}; ${nothing}: ${advice}`);
 }
 
+export function notOnDisk(turn: Turn, nodes: readonly string[]): LatticeError {
+  const names = [...nodes].sort().join(" and ");
+  const why = `the key's last change is not known to be on enough disks, and ${names} cannot write to disk`;
+  const advice = 'make room there and see latticework status, or query with acks: "majority"';
+  return turnError(turn, "unavailable", `${why}: ${advice}`);
+}
+
 export function leadershipEnded(turn: Turn): LatticeError {
   const why = "this node stopped serving the key while the handler ran";
   return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);

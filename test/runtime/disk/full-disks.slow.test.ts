@@ -179,3 +179,27 @@ test("durable calls outlast any order of full disks and restarts", async () => {
     assert.ok(isRight, `seed ${seed}: ${String(found)}, expected ${String([least, most])}`);
   }
 });
+
+for (const fullCount of [1, 2]) {
+  test(`a new primary's refusal of a query names the full disks, ${fullCount} of 3`, async () => {
+    const { cluster, time, ann, cents, fill } = await started(three);
+    const leads = (id: string): boolean =>
+      [...cluster.life(id).node!.parts.partitions.held()].some(
+        ([, replica]) => replica.role === "primary" && replica.tip("account/ann", false),
+      );
+    const primary = three.find(leads)!;
+    const full = three.filter((id) => id !== primary).slice(0, fullCount);
+    await time.sleep(5_000);
+    fill(...full);
+    cluster.crash(primary);
+    await time.sleep(20_000);
+    await assert.rejects(time.settled(ann.with({ timeoutMs: 3_000 }).cents()), {
+      code: "unavailable",
+      message: new RegExp(`, and ${full.join(" and ")} cannot write to disk`),
+    });
+    assert.equal(await time.settled(ann.with({ acks: "majority" }).cents()), 500);
+    fill();
+    await time.sleep(10_000);
+    assert.equal(await cents(), 500);
+  });
+}
