@@ -13,6 +13,7 @@ import type { Copy } from "./copy/copy.ts";
 import { answersStale, learnCommitted, replaceCopy, tellSynced } from "./following.ts";
 import type { Checksum } from "./keys/checksum.ts";
 import type { Comparison, PartitionState } from "./partition-state.ts";
+import { tellKept } from "./primary/leading.ts";
 import type { Leadership } from "./primary/leadership.ts";
 import { timing } from "./timing.ts";
 
@@ -100,7 +101,7 @@ function underWay({ comparison, copy }: PartitionState): Comparison | undefined 
   return comparison?.checksum === copy?.store.checksum ? comparison : undefined;
 }
 
-/** Also reminds the followers which replaced owner sets no longer count in quorums. */
+/** Also reminds the followers which replaced owner sets no longer count, and what is kept. */
 function sendDigest(s: PartitionState, leadership: Leadership, checksum: Checksum): void {
   const { position, digest, share, contentSum: sum } = checksum;
   const content = sum === undefined ? undefined : { share: share!, sum };
@@ -110,6 +111,7 @@ function sendDigest(s: PartitionState, leadership: Leadership, checksum: Checksu
     s.effects.send(process, message);
     leadership.tellSetsDropped(process);
   }
+  tellKept(s);
 }
 
 function judge(s: PartitionState, own: Checksum, expected: Message<"digest">, now: number): void {

@@ -161,6 +161,12 @@ export function onSetsDropped(
   if (s.infers) learnCommitted(s, copy.position + 1, now);
 }
 
+export function onKept(s: PartitionState, { term, position }: Message<"kept">): void {
+  const { copy } = s;
+  if (copy === undefined || !sameTerm(copy.synced, term)) return;
+  s.kept = { synced: term, position: Math.min(position, copy.position) };
+}
+
 /** Reports to the primary how much of its stream is known to be on this follower's disk. */
 export function tellSynced(s: PartitionState): void {
   const { holds } = s.disk;

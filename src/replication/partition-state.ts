@@ -6,7 +6,12 @@ import { assert } from "../model/assert.ts";
 import type { NodeId, ProcessId } from "../model/ids.ts";
 import { compareTerms, type Term } from "../model/term.ts";
 import { forkWriter } from "../model/writer.ts";
-import type { Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
+import type {
+  Owners,
+  PartitionMessage,
+  Standing,
+  StreamPosition,
+} from "../wire/replication-messages.ts";
 import type { Election } from "./election/election.ts";
 import type { Copy } from "./copy/copy.ts";
 import type { Checksum } from "./keys/checksum.ts";
@@ -47,6 +52,8 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   highest = 0;
   copy: Copy<E> | undefined;
+  /** The latest position that a primary has announced as kept. It outlasts that term (rule 23). */
+  kept: StreamPosition | undefined;
   /**
    * Election promises that have not been sent yet. Each waits until the journal is on disk up to
    * its `mark`, so that the promise survives a crash (rule 28).

@@ -176,6 +176,8 @@ export type PartitionMessage =
    * quorums (rule 27 of `replication/README.md`).
    */
   | { readonly type: "sets-dropped"; readonly term: Term; readonly position: number }
+  /** Announces that everything up to this log position is committed and kept (rule 23). */
+  | { readonly type: "kept"; readonly term: Term; readonly position: number }
   /**
    * A follower requests a snapshot. `have` is the position of its own copy, as the base for a
    * partial snapshot; `undefined` requests a full one.

@@ -205,6 +205,7 @@ const partitionMessages: Partitions = {
   synced: plain({ term, position: count }),
   compare: plain({ term, position: count, share: fc.option(count, { nil: undefined }) }),
   "sets-dropped": plain({ term, position: count }),
+  kept: plain({ term, position: count }),
   committed: plain({ term, committed: count }),
   ack: plain({ term, position: count }),
   need: plain({ term, have: maybe(streamPosition) }),

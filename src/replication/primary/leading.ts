@@ -282,6 +282,19 @@ export function onDurable(s: PartitionState, now: number): void {
   else if (isMore || leadership.awaitsDisks) leadership.advance(now);
 }
 
+/** Tells the followers what is kept, which the next primary needs to know if disks fail (rule 23). */
+export function tellKept(s: PartitionState): void {
+  const { leadership } = s;
+  if (leadership?.hasDisks !== true) return;
+  const { term, kept, committed } = leadership;
+  const position = Math.min(kept, committed) - 1;
+  if (position < 0) return;
+  s.kept = { synced: term, position };
+  for (const { process, acked } of leadership.links()) {
+    if (acked >= 0) s.effects.send(process, { type: "kept", term, position });
+  }
+}
+
 export function onNeed(
   s: PartitionState,
   from: ProcessId,

@@ -156,6 +156,10 @@ export class EntityStore implements Store {
     return this.#partitions.replica(partition)?.isKept(name) === true;
   }
 
+  wasKept({ partition, name }: EntityAddress): boolean {
+    return this.#partitions.replica(partition)?.wasKept(name) === true;
+  }
+
   blockingDisks({ partition }: EntityAddress): readonly string[] {
     return this.#partitions.replica(partition)?.blockingDisks ?? [];
   }

@@ -59,6 +59,8 @@ export interface Store {
   readsDurably?(address: EntityAddress): boolean;
   /** Whether that state waits for no disk any more. Absent if none ever does. */
   isKept?(address: EntityAddress): boolean;
+  /** Whether an earlier primary has announced that state as kept, so that a query may show it. */
+  wasKept?(address: EntityAddress): boolean;
   /** The nodes with failing disks, if nothing more can be kept without one of them; otherwise none. */
   blockingDisks?(address: EntityAddress): readonly string[];
   /** Tells `turn` when enough copies hold everything up to the present state of the entity. */

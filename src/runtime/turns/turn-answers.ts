@@ -140,7 +140,8 @@ export class TurnAnswers {
     const { address } = turn.request;
     let acks = this.#confirmAcks(turn);
     if (turn.operation.isQuery) {
-      if (waitsForDisks(acks) && store.isKept?.(address) === false) {
+      const isUnkept = waitsForDisks(acks) && store.isKept?.(address) === false;
+      if (isUnkept && (acks === "all" || store.wasKept?.(address) !== true)) {
         const nodes = store.blockingDisks?.(address) ?? [];
         if (nodes.length > 0) return this.#end(turn, failed(failures.notOnDisk(turn, nodes)));
       } else if (acks === "kept") {

@@ -265,6 +265,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   synced: { code: 19, field: progress("synced") },
   "sets-dropped": { code: 20, fields: { term, position: varint } },
   compare: { code: 21, fields: { term, position: varint, share: optional(varint) } },
+  kept: { code: 22, fields: { term, position: varint } },
   piece: {
     code: 18,
     fields: {

@@ -88,6 +88,22 @@ export function advance(world: World, primary: Node): void {
   const due = primary.waiting.filter((waiting) => isDue(world, primary, waiting, committed));
   primary.waiting = primary.waiting.filter((waiting) => !due.includes(waiting));
   for (const waiting of due) confirm(world, primary, waiting);
+  showKept(world, primary, committed);
+}
+
+/**
+ * Rule 23: a primary may tell what is kept at any time, and queries of any later primary may then
+ * show it. So all of it must stay, including what was inherited or answered from memory.
+ */
+function showKept(world: World, primary: Node, committed: number): void {
+  if (!mayBeDurable(world, primary)) return;
+  let kept = committed;
+  while (kept >= 0 && !isKept(world, primary, kept)) kept--;
+  if (kept < 0) return;
+  for (const id of Object.keys(primary.copy.commits)) {
+    const [stream, position] = id.split(".").map(Number);
+    if (stream !== primary.copy.stream || position! <= kept) world.durable[id] = true;
+  }
 }
 
 /** Rule 27: sees which replaced owner sets have no say any more. Returns what is committed then. */

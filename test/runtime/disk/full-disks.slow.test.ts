@@ -181,25 +181,38 @@ test("durable calls outlast any order of full disks and restarts", async () => {
 });
 
 for (const fullCount of [1, 2]) {
-  test(`a new primary's refusal of a query names the full disks, ${fullCount} of 3`, async () => {
-    const { cluster, time, ann, cents, fill } = await started(three);
+  /** Like `started`, but the followers' disks fill up, and then ann's primary crashes. */
+  async function failedOver(lastCents: number) {
+    const all = await started(three);
+    const { cluster, time, ann, fill } = all;
     const leads = (id: string): boolean =>
       [...cluster.life(id).node!.parts.partitions.held()].some(
         ([, replica]) => replica.role === "primary" && replica.tip("account/ann", false),
       );
     const primary = three.find(leads)!;
     const full = three.filter((id) => id !== primary).slice(0, fullCount);
-    await time.sleep(5_000);
+    await time.sleep(30_000);
     fill(...full);
+    if (lastCents > 0) await time.settled(ann.with({ acks: "majority" }).deposit(lastCents));
     cluster.crash(primary);
     await time.sleep(20_000);
+    return { ...all, full };
+  }
+
+  test(`a new primary shows what was on disk before ${fullCount} of 3 disks filled up`, async () => {
+    const { cents } = await failedOver(0);
+    assert.equal(await cents(), 500);
+  });
+
+  test(`it refuses to show a later change, and names the ${fullCount} full of 3`, async () => {
+    const { time, ann, cents, fill, full } = await failedOver(1);
     await assert.rejects(time.settled(ann.with({ timeoutMs: 3_000 }).cents()), {
       code: "unavailable",
       message: new RegExp(`, and ${full.join(" and ")} cannot write to disk`),
     });
-    assert.equal(await time.settled(ann.with({ acks: "majority" }).cents()), 500);
+    assert.equal(await time.settled(ann.with({ acks: "majority" }).cents()), 501);
     fill();
     await time.sleep(10_000);
-    assert.equal(await cents(), 500);
+    assert.equal(await cents(), 501);
   });
 }
