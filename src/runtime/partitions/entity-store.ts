@@ -156,6 +156,14 @@ export class EntityStore implements Store {
     return this.#partitions.replica(partition)?.isKept(name) === true;
   }
 
+  wasKept({ partition, name }: EntityAddress): boolean {
+    return this.#partitions.replica(partition)?.wasKept(name) === true;
+  }
+
+  blockingDisks({ partition }: EntityAddress): readonly string[] {
+    return this.#partitions.replica(partition)?.blockingDisks ?? [];
+  }
+
   confirm(address: EntityAddress, acks: OwnAcks, turn: Confirmed): void {
     if (!this.#waitsForOwnDisk(acks) && address.opened?.isAlone === true) {
       turn.confirmed(alone);
