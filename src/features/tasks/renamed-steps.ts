@@ -6,15 +6,19 @@
  * inside a finished step, and they cannot be told from those of a parallel branch.
  */
 import type { Scheduler } from "../../runtime/scheduler/scheduler.ts";
-import type { Excused, Start, StepRecord } from "./stored-task.ts";
+import { isOutcome, type Excused, type Start, type StepRecord } from "./stored-task.ts";
 
 /** A replay that reaches no record for this long has come to rest. */
 const restMs = 1_000;
 
 export class UnreachedRecords {
   readonly #unreached = new Map<string, StepRecord>();
-  /** The time by which all steps that the replay has reached had ended. */
+  /** The time by which all steps that the replay has reached had ended. After a timeout, waits count too. */
   #stepsEndedAt: number;
+  /** Whether the replay has reached a wait or call that began when those steps had ended. */
+  #hasGoneOn = false;
+  /** Whether it has reached a step that timed out, whose body may have begun steps at any later time. */
+  #hasTimedOut = false;
   #onAllReached: (() => void) | undefined;
 
   constructor(start: Start, records: ReadonlyMap<string, StepRecord>, excused: Excused = []) {
@@ -33,8 +37,15 @@ export class UnreachedRecords {
     return [...this.#unreached.keys()];
   }
 
-  noteReached(name: string, { kind, endedAt = Infinity }: StepRecord): void {
-    if (kind === "step") this.#stepsEndedAt = Math.max(this.#stepsEndedAt, endedAt);
+  noteReached(name: string, record: StepRecord): void {
+    const { kind, startedAt = -Infinity, endedAt = Infinity } = record;
+    if (kind === "step" && record.state === "failed")
+      this.#hasTimedOut ||= record.error.code === "deadline_exceeded";
+    if (kind !== "step" && startedAt >= this.#stepsEndedAt) this.#hasGoneOn = true;
+    if ((kind === "step" || this.#hasTimedOut) && endedAt >= this.#stepsEndedAt) {
+      this.#stepsEndedAt = endedAt;
+      this.#hasGoneOn = false;
+    }
     if (this.#unreached.delete(name) && this.isEmpty) this.#onAllReached?.();
   }
 
@@ -59,15 +70,24 @@ export class UnreachedRecords {
     return undefined;
   }
 
-  /** Up to version 0.8.0, records do not say whether they began alone, so their times must tell. */
   #oldest(): string | undefined {
     let oldest: { readonly name: string; readonly place: number } | undefined;
     for (const [name, record] of this.#unreached) {
-      const { isAlone, startedAt = -Infinity } = record;
-      if (isAlone === undefined && startedAt <= this.#stepsEndedAt) continue;
+      if (!(record.isAlone ?? this.#seemsAlone(record))) continue;
       const place = ("order" in record ? record.order : undefined) ?? Infinity;
       if (oldest === undefined || place < oldest.place) oldest = { name, place };
     }
     return oldest?.name;
+  }
+
+  /**
+   * Up to version 0.8.0, records do not say whether they began alone, so their times must tell.
+   * A step begins in the commit that ends the one before it. So an open record of that millisecond
+   * is the successor, unless the replay has found another.
+   */
+  #seemsAlone(record: StepRecord): boolean {
+    const { startedAt } = record;
+    if (startedAt === this.#stepsEndedAt) return !isOutcome(record) && !this.#hasGoneOn;
+    return startedAt !== undefined && startedAt > this.#stepsEndedAt;
   }
 }

@@ -36,7 +36,7 @@ import { taskSite, type Runs } from "./runs.ts";
 import { errorOf } from "./step-errors.ts";
 import { taskRecordsOf, StoredTask, type Outcome } from "./stored-task.ts";
 import { readingPace } from "./takeover-scan.ts";
-import type { TaskTroubles } from "./task-troubles.ts";
+import { recordedStepOf, type TaskTroubles } from "./task-troubles.ts";
 import { endOf, type TaskTurns } from "./task-turns.ts";
 
 /** How many claims, calls and ends of tasks a node has under way, not counting stalled ones. */
@@ -592,7 +592,7 @@ export class TaskDriver {
 }
 
 function stepOf({ name }: EntityWithTasks, { start }: StoredTask): string {
-  return `a recorded step of the task ${splitEntityName(name).functionName}.${start.name}`;
+  return `${recordedStepOf}the task ${splitEntityName(name).functionName}.${start.name}`;
 }
 
 /** The error of a task that waits for code. That of a skipped record names the steps. */

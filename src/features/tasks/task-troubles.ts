@@ -7,6 +7,8 @@ import { taskSite } from "./runs.ts";
 
 /** How many of the missing tasks and handlers a node's status names. */
 const namedMax = 3;
+/** How the name of what a task lacks begins, if its code has skipped a record. */
+export const recordedStepOf = "a recorded step of ";
 
 export class TaskTroubles {
   readonly #runtime: Runtime;
@@ -60,12 +62,15 @@ export class TaskTroubles {
   status(): object {
     const count = this.#stuckCount;
     if (count === 0) return {};
-    const lacking = [...this.#stuckCounts.values()].reduce((sum, each) => sum + each, 0);
-    const all = [...this.#stuckCounts.keys()];
-    const named = all.slice(0, namedMax).join(", ") + (all.length > namedMax ? ", …" : "");
+    const all = [...this.#stuckCounts];
+    const code = summaryOf(all.filter(([lacks]) => !lacks.startsWith(recordedStepOf)));
+    const steps = summaryOf(all.filter(([lacks]) => lacks.startsWith(recordedStepOf)));
+    const lacking = code.count + steps.count;
+    const ways = "roll back if it was renamed, and otherwise use `tasks --retry --force`";
     // Errors may quote keys and state, which not every reader of the status may see.
     const problem = [
-      ...waitingFor(lacking, `missing code (${named}): deploy it`),
+      ...waitingFor(code.count, `missing code (${code.named}): deploy it`),
+      ...waitingFor(steps.count, `a step that the code skips (${steps.named}): ${ways}`),
       ...waitingFor(count - lacking, "a handler that keeps failing: fix it"),
     ].join("; ");
     const remedy = { advice: "to list them", command: ["tasks", "--status", "stuck"] };
@@ -89,6 +94,13 @@ export class TaskTroubles {
     else this.#stuckCounts.set(code, count);
     this.#stuckCount += change;
   }
+}
+
+/** Adds up counts of stuck tasks, and names the first few things that they lack. */
+function summaryOf(counts: readonly [string, number][]): { count: number; named: string } {
+  const names = counts.slice(0, namedMax).map(([lacks]) => lacks);
+  const named = names.join(", ") + (counts.length > namedMax ? ", …" : "");
+  return { count: counts.reduce((sum, [, each]) => sum + each, 0), named };
 }
 
 function waitingFor(count: number, what: string): string[] {

@@ -4,9 +4,12 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
+import { UnreachedRecords } from "../../../src/features/tasks/renamed-steps.ts";
+import type { Start, StepRecord } from "../../../src/features/tasks/stored-task.ts";
 import { forceStuckTasks } from "../../../src/gateway/admin/resolve-tasks.ts";
 import type { AdmittedRequest } from "../../../src/gateway/authorization.ts";
 import { ofNodes } from "../../../src/runtime/clients/access.ts";
+import type { Scheduler } from "../../../src/runtime/scheduler/scheduler.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { collect } from "../../support/collect.ts";
 
@@ -110,6 +113,9 @@ test("a step that is renamed between its attempts does not begin anew", async ()
   await job.restart(inTurn("reserve", "charge card"));
   await job.time.sleep(120_000);
   assert.deepEqual([job.ran, job.stuckCount()], [["reserve"], 1]);
+  const { problem } = job.node().status().stuckTasks!;
+  assert.match(problem, /job\.work.*roll back.*tasks --retry --force/);
+  assert.doesNotMatch(problem, /missing code/);
 });
 
 for (const query of ["id=one", "all=true"])
@@ -171,6 +177,35 @@ test("the records of version 0.8.0 tell a renamed step from those inside a step"
   await job.deploy(nested("charge"));
   assert.deepEqual(job.ran, ["last", "done"]);
 });
+
+const done = (startedAt: number, endedAt: number, kind: "step" | "sleep" = "step") =>
+  ({ kind, state: "done", result: new Uint8Array(), startedAt, endedAt }) as const;
+const retrying = (startedAt: number) => ({ kind: "step", state: "retrying", startedAt }) as const;
+const waiting = (startedAt: number) => ({ kind: "wait", state: "waiting", startedAt }) as const;
+const error = { code: "deadline_exceeded", message: "no result in 5 ms" } as const;
+const timedOut = { kind: "step", state: "failed", error, startedAt: 0, endedAt: 5 } as const;
+
+/** Whether a task of 0.8.0 stops, given the records that its replay reaches, and one that it does not. */
+const oldRecords: Record<string, readonly [boolean, readonly StepRecord[], StepRecord]> = {
+  "an open step that began as the last one ended": [true, [done(0, 5)], retrying(5)],
+  "an open wait that began as an instant step ended": [true, [done(5, 5)], waiting(5)],
+  "a step that ended with the step around it": [false, [done(0, 5)], done(5, 5)],
+  "the loser of a race inside an instant step": [false, [done(5, 5), waiting(5)], waiting(5)],
+  "an open step inside an open step": [false, [done(0, 5), retrying(5)], retrying(5)],
+  "an open step without times": [false, [], { state: "retrying" }],
+  "a late step inside one that has timed out": [false, [timedOut, waiting(5)], done(9, 12)],
+  "a step that follows a timeout": [true, [timedOut, done(5, 8, "sleep")], retrying(8)],
+};
+for (const [what, [stops, reached, skipped]] of Object.entries(oldRecords))
+  test(`a task of version 0.8.0 ${stops ? "stops" : "goes on"} if it skips ${what}`, async () => {
+    const unreached = new UnreachedRecords({} as Start, new Map([["skipped", skipped]]));
+    for (const record of reached) unreached.noteReached("reached", record);
+    const scheduler = { after: (_: number, run: () => void) => run() } as unknown as Scheduler;
+    assert.equal(
+      await unreached.findSkipped(scheduler, () => false),
+      stops ? "skipped" : undefined,
+    );
+  });
 
 /** In this sample, force has excused the step "old", and "charge" was then renamed. Never rewrite it. */
 test("a stored task stays stuck, and keeps what force has excused", async () => {
