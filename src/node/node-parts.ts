@@ -65,6 +65,7 @@ import type { DiskEvents } from "../runtime/disk/node-disk.ts";
 import { Housekeeping } from "../runtime/scheduler/housekeeping.ts";
 import { Pacer } from "../runtime/scheduler/pacer.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";
+import { warnOfAwaitedDisks } from "./awaited-disks.ts";
 import { underReplicated } from "./under-replicated.ts";
 
 /**
@@ -351,6 +352,7 @@ export class NodeParts {
       this.partitions.restore();
       // A cold key that cannot be read stops the node.
       if (this.#isStopped) return;
+      warnOfAwaitedDisks(this);
     }
     this.cluster.start();
     this.bootstrap.start();

@@ -1,10 +1,11 @@
 /** Gathers a node's status from its parts and its features. */
 import { secretsName } from "../features/search/cursor-keys/key-store.ts";
-import type { NodeId, PartitionId } from "../model/ids.ts";
+import type { PartitionId } from "../model/ids.ts";
 import { protocol, version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { KeysStatus, NodeFigures, NodeStatus } from "./status.ts";
+import { awaitedDisks } from "./awaited-disks.ts";
 import { underReplicated } from "./under-replicated.ts";
 
 // The public status has these numbers even if no feature reports them.
@@ -117,7 +118,6 @@ function partitionStatus(
 > {
   const primaries: { partition: PartitionId; term: number }[] = [];
   const degraded: PartitionId[] = [];
-  const awaited = new Map<NodeId, number>();
   let copies = 0;
   let unconfirmedCommits = 0;
   let forkedCommits = 0;
@@ -129,7 +129,6 @@ function partitionStatus(
     forkedCommits += replica.forkCommits;
     entities += replica.entityCount;
     if (replica.serving === "degraded") degraded.push(partition);
-    for (const node of replica.awaitedNodes) awaited.set(node, (awaited.get(node) ?? 0) + 1);
     if (replica.role !== "primary" || replica.term === undefined) continue;
     primaries.push({ partition, term: replica.term.number });
     const { position, committed } = replica.progress!;
@@ -140,7 +139,7 @@ function partitionStatus(
     copies,
     underReplicated: [...underReplicated(parts)],
     degraded,
-    awaited: [...awaited].map(([node, partitions]) => ({ node, partitions })),
+    awaited: awaitedDisks(parts.partitions),
     unconfirmedCommits,
     forkedCommits,
     entities,

@@ -1,5 +1,6 @@
 /** Describes a cluster's problems in words, each with a remedy. */
 import { partitionsText } from "../../model/partitions-text.ts";
+import { remarkOnAwaited } from "../../node/awaited-disks.ts";
 import type { Report } from "../../node/reports/reports.ts";
 import type { Visibility } from "../../node/reports/visibility.ts";
 import type { NodeStatus } from "../../node/status.ts";
@@ -81,11 +82,7 @@ function troublesOfNode(
   { id, damped }: MemberUpdate,
   { status, lackingCount }: Report<"health">,
 ): readonly Remark[] {
-  const awaited = status.awaited.map(({ node, partitions }) => ({
-    what: `${id} holds ${partitionsText(partitions)} that ${partitions === 1 ? "is" : "are"} waiting for the disk of ${node}`,
-    advice: `restart ${node} or, if its disk is permanently lost, run`,
-    command: ["forget", node],
-  }));
+  const awaited = status.awaited.map((disk) => remarkOnAwaited(id, disk));
   const spread =
     status.partitionCount === 1
       ? "restore a backup into more partitions and nodes"
