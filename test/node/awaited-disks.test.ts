@@ -5,7 +5,7 @@ import { silentLogger } from "../../src/platform/silent-logger.ts";
 import { defineFunction } from "../../src/entry/main.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 
-const functions = { note: defineFunction({ state: {}, handlers: { touch() {} } }) };
+const functions = { note: defineFunction({ state: {}, handlers: { touch: () => 1 } }) };
 
 /** Stops a cluster of two nodes, starts these again, and returns their warnings about disks. */
 async function warningsAfterRestartOf(...ids: string[]): Promise<string[]> {

@@ -38,6 +38,11 @@ export class UnreachedRecords {
   }
 
   noteReached(name: string, record: StepRecord): void {
+    this.#noteTimes(record);
+    if (this.#unreached.delete(name) && this.isEmpty) this.#onAllReached?.();
+  }
+
+  #noteTimes(record: StepRecord): void {
     const { kind, startedAt = -Infinity, endedAt = Infinity } = record;
     if (kind === "step" && record.state === "failed")
       this.#hasTimedOut ||= record.error.code === "deadline_exceeded";
@@ -46,7 +51,6 @@ export class UnreachedRecords {
       this.#stepsEndedAt = endedAt;
       this.#hasGoneOn = false;
     }
-    if (this.#unreached.delete(name) && this.isEmpty) this.#onAllReached?.();
   }
 
   /**
