@@ -30,7 +30,6 @@ import { consoleAddress } from "../src/cli/console-address.ts";
 import { defaultPartitionCount, isPartitionCount } from "../src/ring/partition.ts";
 import { prepare } from "./launch/prepare.mjs";
 import { bundle } from "./programs/bundle.ts";
-import { youngGenerationFlags } from "../src/platform/node/heap-limit.ts";
 
 const usage = `Usage: npm start [-- options]
 
@@ -250,7 +249,7 @@ function startNode(
     ...(folder === undefined ? [] : ["--data-dir", folder, "--durable"]),
   ];
   // As in `latticework start`, source maps stay off: each node would have to read and parse them.
-  const flags = ["--no-enable-source-maps", ...youngGenerationFlags()];
+  const flags = ["--no-enable-source-maps"];
   return NodeProcess.start(args, { flags });
 }
 

@@ -140,7 +140,7 @@ async function main(): Promise<void> {
   answerParent(node, functions, load);
   await node.stopped;
   if (node.failure !== undefined) throw node.failure;
-  if (process.connected) process.disconnect();
+  if (process.connected) process.disconnect!();
 }
 
 function readArguments() {

@@ -2,7 +2,6 @@
 import { runStages, type Stage } from "./checks/run-stages.ts";
 import { repositoryRoot } from "./checks/source-files.ts";
 import { listTestFiles } from "./testing/list-test-files.ts";
-import { isUnitTest } from "./testing/tiers.ts";
 
 /** A test file of the tier belongs to the first part that has the beginning of its path. */
 const testParts = Object.entries({
@@ -21,13 +20,11 @@ const testParts = Object.entries({
 });
 
 const files = listTestFiles(repositoryRoot, "verify", []);
-const unitTests = listTestFiles(repositoryRoot, "quick", ["test/"]).filter(isUnitTest);
 const parts: readonly Stage[] = [
   ...testParts.map(([name]) => {
     const own = files.filter((file) => partOf(file) === name);
     return { name, command: `node scripts/test.mjs --tier=verify ${own.join(" ")}` };
   }),
-  { name: "newest", command: `bash .ci/on-newest-node ${unitTests.join(" ")}` },
   { name: "mutants", command: "npm run mutants -- --starts 1 --record" },
 ];
 const names = parts.map(({ name }) => name);

@@ -4,7 +4,6 @@
  * every inner function.
  */
 import { spawn, type ChildProcess } from "node:child_process";
-import { youngGenerationFlags } from "../../src/platform/node/heap-limit.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
 import { isScaleOut, versionOf, type SubjectName } from "./subjects.ts";
 import { programOf } from "./versions.ts";
@@ -136,10 +135,9 @@ function profileName({ subject, role, addresses }: HostProcessOptions): string {
   return `${subject}-${role}-${addresses.length}.cpuprofile`;
 }
 
-/** The flags of Node.js for a subject's servers. The flights run as `npm start` runs them. */
+/** The flags of Node.js for a subject's servers. */
 function serverFlagsOf(name: SubjectName): readonly string[] {
   // While a node waits for its turn, V8 would shrink its heap and drop compiled code. A web
   // application then needs several repetitions to warm up again.
-  if (isScaleOut(name)) return ["--no-memory-reducer"];
-  return name.includes("flights") && name !== "flights-on-redis" ? youngGenerationFlags() : [];
+  return isScaleOut(name) ? ["--no-memory-reducer"] : [];
 }

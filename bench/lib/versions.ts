@@ -58,7 +58,7 @@ async function compile(root: string, version: Version): Promise<void> {
     // Plugins see imports only while bundling.
     bundle: true,
     format: "esm",
-    target: "node20.19",
+    target: "node26",
     logLevel: "silent",
   });
   const bundler = path.join(root, "scripts", "bundle.mjs");

@@ -12,10 +12,7 @@ import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 export const peersFolder = path.join(repositoryRoot, ".cache", "peers");
 export const redisFolder = path.join(peersFolder, "redis");
 
-/**
- * With their versions, so that figures of different days mean the same. Later versions of Moleculer
- * need a newer Node.js than Latticework.
- */
+/** With their versions, so that figures of different days mean the same. */
 export const npmPackages = {
   ioredis: "6.2.0",
   moleculer: "0.14.36",

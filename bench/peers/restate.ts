@@ -71,19 +71,9 @@ async function steps(ctx: ObjectContext): Promise<number> {
 async function serveCounter(): Promise<string> {
   // By default the SDK logs every call.
   process.env["RESTATE_LOGGING"] = "ERROR";
-  if (!("withResolvers" in Promise)) Object.assign(Promise, { withResolvers });
   const sdk = requireLibrary("@restatedev/restate-sdk") as Sdk;
   const services = [sdk.object({ name: "counter", handlers: { increment, steps } })];
   return `http://${host}:${await listen(createServer(sdk.createEndpointHandler({ services })))}`;
-}
-
-/** The SDK needs `Promise.withResolvers`, which Node.js 20 lacks. */
-function withResolvers(): object {
-  let resolvers = {};
-  const promise = new Promise((resolve, reject) => {
-    resolvers = { resolve, reject };
-  });
-  return { promise, ...resolvers };
 }
 
 async function startServer(): Promise<{ admin: string; ingress: string }> {

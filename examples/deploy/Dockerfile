@@ -1,5 +1,5 @@
 # A node in a container. Copy this file into your project, and build it there: docker build -t shop .
-FROM node:24-alpine
+FROM node:26-alpine
 ENV NODE_ENV=production LATTICEWORK_HOST=0.0.0.0 LATTICEWORK_DATA_DIR=/data
 WORKDIR /app
 

@@ -261,7 +261,7 @@ exports.layers = {
       "platform/node/exit-guard",
       "platform/node/collector",
       "platform/node/heap-limit",
-      "platform/node/processors",
+      "platform/node/node-folder",
       "platform/node/require-from",
       "platform/node/text-file",
       "loader",

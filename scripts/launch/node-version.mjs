@@ -1,5 +1,5 @@
 /** The oldest Node.js that runs this package, the same as `engines` in package.json. */
-const oldestNode = "20.19.0";
+const oldestNode = "26.0.0";
 
 /**
  * One line that says what to do when `version` ("18.20.4") is too old, else `undefined`.
@@ -12,7 +12,7 @@ export function nodeVersionProblem(version) {
     oldestNode +
     " or newer and this is " +
     version +
-    ": install a newer one (https://nodejs.org, or `nvm install 22`) and run the command again."
+    ": install a newer one (https://nodejs.org, or `nvm install 26`) and run the command again."
   );
 }
 

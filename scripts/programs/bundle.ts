@@ -95,7 +95,7 @@ async function build(
     tsconfig: path.join(root, "tsconfig.json"),
     platform: "node",
     format: "esm",
-    target: "node20.19",
+    target: "node26",
     sourcemap: "inline",
     sourcesContent: false,
     outExtension: { ".js": ".mjs" },

@@ -1,7 +1,4 @@
-/**
- * Node 20 finds no TypeScript tests by itself and then reports success, so the files are listed
- * here and handed over by name.
- */
+/** Lists the test files, which are handed to the runner by name. */
 import { sourceFiles } from "../checks/source-files.ts";
 import { isInTier, type Tier } from "./tiers.ts";
 

@@ -5,7 +5,7 @@
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, describe } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { timesName, usedProcessorMs } from "./processor-time.ts";
 import { startPromiseTracking } from "./promise-tracking.ts";
 import { isUnitTest } from "./tiers.ts";

@@ -1,6 +1,5 @@
 /** The child processes in which `dev` and `start --scale` run their nodes. Each command has its own restart policy. */
 import { fork, type ChildProcess, type Serializable } from "node:child_process";
-import { youngGenerationFlags } from "../platform/node/heap-limit.ts";
 
 /** How a process ended: its exit code, or the name of a signal. */
 export type Ending = number | string;
@@ -36,8 +35,7 @@ export class ChildNode<ToNode extends Serializable, FromNode> {
 
   /** @param words the child's command-line arguments */
   constructor(words: readonly string[], events: ChildEvents<FromNode>) {
-    const execArgv = [...process.execArgv, ...youngGenerationFlags()];
-    this.#child = fork(process.argv[1]!, words, { execArgv });
+    this.#child = fork(process.argv[1]!, words);
     const startedAt = performance.now();
     // A failure to start the child, or to send to one that has died, is followed by `close`.
     this.#child.on("error", () => undefined);

@@ -4,15 +4,12 @@
  * file, so that it can report the required version: use no static imports, and no syntax newer than
  * `import()`.
  */
-const oldestNode = "20.19";
+const oldestNode = 26;
 
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-const [neededMajor = 0, neededMinor = 0] = oldestNode.split(".").map(Number);
-
-if (major < neededMajor || (major === neededMajor && minor < neededMinor)) {
+if (Number.parseInt(process.versions.node) < oldestNode) {
   process.stderr.write(
     "latticework needs Node.js " +
-      oldestNode +
+      String(oldestNode) +
       " or newer, and this is " +
       process.versions.node +
       ": install a newer one (https://nodejs.org) and run the command again.\n",

@@ -6,7 +6,7 @@ import type * as Esbuild from "esbuild";
 /** The options of esbuild that decide which files are found, and what they are compiled to. */
 export const projectOptions = {
   platform: "node",
-  target: "node20",
+  target: "node26",
   // By default esbuild prefers the condition "module", which Node.js does not know.
   conditions: ["module-sync", ...processConditions()],
   resolveExtensions: ".tsx .ts .jsx .js .json .mts .mjs .cts .cjs .node".split(" "),

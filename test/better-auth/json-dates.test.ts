@@ -1,7 +1,7 @@
 /** A `Date` in a field of type `json`. `processes/better-auth-upgrade.system.test.ts` adds the earlier releases. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { newRowOf, recordOf, rowOf, type Column } from "../../src/better-auth/values.ts";
 import { open, storeUnchecked } from "./open.ts";
 
@@ -75,7 +75,7 @@ const { value } = fc.letrec((tie) => ({
   ),
 }));
 
-test("any JSON with dates reads as it was written, and a stale list of dates counts for nothing", () => {
+test("any JSON with dates reads as it was written, and a stale list of dates counts for nothing", async () => {
   const holds = (plan: unknown[], next: unknown[]): void => {
     const row = newRowOf(columns, { plan });
     assert.deepEqual(recordOf(columns, row), { plan });
@@ -85,5 +85,5 @@ test("any JSON with dates reads as it was written, and a stale list of dates cou
     const other = JSON.stringify([...plan, 0]);
     assert.deepEqual(recordOf(columns, { ...row, plan: other })["plan"], JSON.parse(other));
   };
-  fc.assert(fc.property(fc.array(value), fc.array(value), holds));
+  await fc.assert(fc.property(fc.array(value), fc.array(value), holds));
 });

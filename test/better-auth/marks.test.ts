@@ -1,7 +1,7 @@
 /** The index must agree with the conditions, which each row checks for itself. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { matches } from "../../src/better-auth/conditions.ts";
 import { markedOf, marksOf } from "../../src/better-auth/marks.ts";
 import type { Condition, Row } from "../../src/better-auth/rows.ts";
@@ -31,7 +31,7 @@ const rest = fc.record(
 );
 const condition = fc.tuple(fc.oneof(scalar, list), rest).map(([a, b]) => ({ ...a, ...b }));
 
-test("marks rule out no row that matches, and where they are exact, all others", () => {
+test("marks rule out no row that matches, and where they are exact, all others", async () => {
   const rows = fc.array(fc.dictionary(field, value), { minLength: 8 });
   const holds = (where: Condition[], all: Row[]): void => {
     const { wanted, unwanted, isExact } = markedOf({ table, where, cursor: null });
@@ -42,5 +42,7 @@ test("marks rule out no row that matches, and where they are exact, all others",
       if (isExact || matches(row, where)) assert.equal(isCandidate, matches(row, where));
     }
   };
-  fc.assert(fc.property(fc.array(condition, { maxLength: 3 }), rows, holds), { numRuns: 1_500 });
+  await fc.assert(fc.property(fc.array(condition, { maxLength: 3 }), rows, holds), {
+    numRuns: 1_500,
+  });
 });

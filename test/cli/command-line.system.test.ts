@@ -55,11 +55,11 @@ test("an old Node is told which version is needed", async () => {
   const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(preload)}`;
   const { how, stderr } = await runCli(["--help"], { env: { NODE_OPTIONS } });
   assert.equal(how, 1);
-  assert.match(stderr, /needs Node\.js 20\.19 or newer, and this is 18\.20\.4/);
+  assert.match(stderr, /needs Node\.js 26 or newer, and this is 18\.20\.4/);
   const { engines } = JSON.parse(
     readFileSync(path.join(repositoryRoot, "package.json"), "utf8"),
   ) as { engines: { node: string } };
-  assert.equal(engines.node, ">=20.19");
+  assert.equal(engines.node, ">=26");
 });
 
 test("an option can be set by the environment, and a flag goes before it", async () => {

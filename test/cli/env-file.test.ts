@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 import nextEnv from "@next/env";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EnvFile } from "../../src/cli/dev/env-file.ts";
 import { savedForms, utf16le } from "../support/saved-texts.ts";
 
@@ -60,11 +60,11 @@ test("dev names the files and variables that Next.js reads otherwise, and no val
   assert.doesNotMatch(told, /secret/);
 });
 
-test("dev warns of every value that the loader of Next.js changes", (t) => {
+test("dev warns of every value that the loader of Next.js changes", async (t) => {
   const { file, load } = projectOf(t);
   const { env } = process;
   const values = fc.string({ unit: fc.constantFrom("$", "{", "}", "a", ":-", "\\", "/") });
-  for (const value of fc.sample(values, { seed: 1, numRuns: 200 })) {
+  for (const value of await fc.sample(values, { seed: 1, numRuns: 200 })) {
     const contents = `LATTICE_KEY=${value}`;
     const ours = load({ ".env": contents })["LATTICE_KEY"];
     // The loader writes into `process.env`.

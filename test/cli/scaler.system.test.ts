@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { hostname } from "node:os";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { durationOf } from "../../src/cli/duration.ts";
 import { rangeOf, ScalePlan, type ScaleFlags } from "../../src/cli/scale/scale-plan.ts";
 import { Scaler, type ScaleRules } from "../../src/cli/scale/scaler.ts";
@@ -135,9 +135,9 @@ test("only the first node may create a cluster, and other machines count as the 
   assert.deepEqual(listsOf([other]), [[other], [first, other]]);
 });
 
-test("ranges and durations are read as written, and any other text is refused", () => {
+test("ranges and durations are read as written, and any other text is refused", async () => {
   const count = fc.integer({ min: 1, max: 9_999 });
-  fc.assert(
+  await fc.assert(
     fc.property(count, count, (a, b) => {
       if (a <= b) assert.deepEqual(rangeOf(`${a}..${b}`), [a, b]);
       else assert.throws(() => rangeOf(`${a}..${b}`), UsageError);
@@ -147,7 +147,7 @@ test("ranges and durations are read as written, and any other text is refused", 
       );
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.string({ unit: fc.constantFrom(..."019.-e msh".split("")), maxLength: 6 }),
       (text) => {

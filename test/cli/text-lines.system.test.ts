@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { linesOf } from "../../src/cli/state/text-lines.ts";
 import { savedForms, utf16be, utf16le } from "../support/saved-texts.ts";
 
@@ -30,7 +30,7 @@ const line = fc
 
 test("the same lines come out of every encoding, whatever ends them", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(line, { minLength: 1, maxLength: 20 }),
       fc.constantFrom("\n", "\r\n", "\r"),
       fc.nat(3),

@@ -1,7 +1,7 @@
 /** The durations and times that flags accept. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { durationOf, parseDuration } from "../../src/cli/duration.ts";
 import { timeOfFlag } from "../../src/cli/time-flag.ts";
 import { timeText } from "../../src/cli/time-text.ts";
@@ -35,8 +35,8 @@ test("durations are read as people type them", () => {
   assert.throws(() => durationOf("--x", "0s", 1), /at least 1 ms/);
 });
 
-test("a printed duration can be pasted back", () => {
-  fc.assert(
+test("a printed duration can be pasted back", async () => {
+  await fc.assert(
     fc.property(fc.nat().map(durationText), (text) => durationText(parseDuration(text)!) === text),
   );
 });
@@ -68,9 +68,9 @@ for (const [zone, change] of Object.entries({
   "Australia/Lord_Howe": "2026-04-04T15:00Z",
   "Europe/Berlin": "2026-03-29T01:00Z",
 })) {
-  test(`a time printed in ${zone} is read back, or is one of the two that are offered`, (t) => {
+  test(`a time printed in ${zone} is read back, or is one of the two that are offered`, async (t) => {
     setZone(t, zone);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: -9_000, max: 9_000 }), (seconds) => {
         const time = Date.parse(change) + seconds * 1_000;
         try {
@@ -86,9 +86,9 @@ for (const [zone, change] of Object.entries({
   });
 }
 
-test("any other text is a valid time or a usage error", () => {
+test("any other text is a valid time or a usage error", async () => {
   const unit = fc.constantFrom(..."2026-02-28|99999999|12:30|0|:|.| |T|Z|+01|w| ago".split("|"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 5 }), (text) => {
       try {
         return new Date(read(text)).getTime() >= 0;

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { csvOf } from "../../src/cli/csv.ts";
 import { Ledger } from "../../src/cli/usage/ledger.ts";
@@ -119,17 +119,17 @@ test("no name becomes a formula, a number or a date in a spreadsheet", () => {
   assert.ok(csvOf(["n"], [{ n: "Zoë" }]).startsWith("\uFEFF"));
 });
 
-test("each event counts once in any order, and no damaged one counts", () => {
+test("each event counts once in any order, and no damaged one counts", async () => {
   const ids = fc.array(fc.tuple(fc.nat(2), fc.nat(2), fc.constantFrom(0, 1, 1_023, 1_024, 49_999)));
   const always = { from: -Infinity, to: Infinity };
-  fc.assert(
+  await fc.assert(
     fc.property(ids, (all) => {
       const ledger = new Ledger([], always);
       for (const id of all) ledger.add(JSON.stringify({ ...event, id: id.join("-") }));
       assert.equal(ledger.entries[0]?.failures ?? 0, 3 * new Set(all.map(String)).size);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...Object.keys(event.data)), fc.jsonValue(), (field, value) => {
       const ledger = new Ledger([], always);
       const isRead = ledger.add(

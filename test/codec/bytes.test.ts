@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ByteReader } from "../../src/codec/byte-reader.ts";
 import { ByteWriter } from "../../src/codec/byte-writer.ts";
 import { MalformedBytes } from "../../src/codec/malformed.ts";
@@ -59,7 +59,7 @@ test("a varint above 2^53 - 1 or longer than 8 bytes is malformed", () => {
   }
 });
 
-test("reads back what was written, in order", () => {
+test("reads back what was written, in order", async () => {
   const step = fc.oneof(
     fc.record({ type: fc.constant("varint" as const), value: fc.maxSafeNat() }),
     fc.record({ type: fc.constant("f64" as const), value: fc.double() }),
@@ -68,7 +68,7 @@ test("reads back what was written, in order", () => {
     fc.record({ type: fc.constant("string" as const), value: anyText }),
     fc.record({ type: fc.constant("bytes" as const), value: anyBytes }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const writer = new ByteWriter();
       for (const { type, value } of steps)
@@ -82,8 +82,8 @@ test("reads back what was written, in order", () => {
   );
 });
 
-test("a string has as many bytes as its UTF-8 form", () => {
-  fc.assert(
+test("a string has as many bytes as its UTF-8 form", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "binary", maxLength: 200 }), (text) => {
       assert.equal(utf8Length(text), new TextEncoder().encode(text).length);
     }),
@@ -185,8 +185,8 @@ test("a length from the wire is checked before anything is allocated for it", ()
   assert.throws(() => new ByteReader(huge).count(512, 1), /more than 512/);
 });
 
-test("random bytes give a value or MalformedBytes", () => {
-  fc.assert(
+test("random bytes give a value or MalformedBytes", async () => {
+  await fc.assert(
     fc.property(anyBytes, fc.array(fc.nat(6), { maxLength: 20 }), (bytes, steps) => {
       const reader = new ByteReader(bytes);
       try {

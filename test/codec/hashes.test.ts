@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { hash53 } from "../../src/codec/hash53.ts";
 import { murmur3 } from "../../src/codec/murmur3.ts";
 import { entityDigest } from "../../src/state/encoding/digest.ts";
@@ -35,8 +35,8 @@ test("murmur3 agrees with the published vectors of MurmurHash3_x86_32", () => {
   }
 });
 
-test("a string hashes as its UTF-8 bytes", () => {
-  fc.assert(
+test("a string hashes as its UTF-8 bytes", async () => {
+  await fc.assert(
     fc.property(anyText, fc.nat(0xffffffff), (text, seed) => {
       assert.equal(murmur3(text, seed), murmur3(new TextEncoder().encode(text), seed));
       assert.equal(hash53(text), hash53(new TextEncoder().encode(text)));

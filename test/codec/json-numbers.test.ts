@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { inputOf as inputOfWord } from "../../src/cli/values.ts";
 import { checkJsonNumbers } from "../../src/codec/json-numbers.ts";
 import { inputOf, inputOfQuery } from "../../src/gateway/json.ts";
@@ -27,14 +27,14 @@ test("a number that would become another is refused, wherever it stands", () => 
   }
 });
 
-test("whatever JSON.stringify writes is accepted, digits in strings too", () => {
+test("whatever JSON.stringify writes is accepted, digits in strings too", async () => {
   const text = fc.string({ unit: fc.constantFrom('"', "\\", "912345678901234567", "e400", ",") });
   const part = fc.oneof(fc.double(), fc.maxSafeInteger(), text, fc.dictionary(text, fc.double()));
-  fc.assert(fc.property(fc.array(part), (value) => checkJsonNumbers(JSON.stringify(value))));
+  await fc.assert(fc.property(fc.array(part), (value) => checkJsonNumbers(JSON.stringify(value))));
 });
 
-test("a whole number is accepted exactly if it reads back digit for digit", () => {
-  fc.assert(
+test("a whole number is accepted exactly if it reads back digit for digit", async () => {
+  await fc.assert(
     fc.property(fc.bigInt(2n ** 52n, 2n ** 58n), (whole) => {
       const check = (): void => checkJsonNumbers(String(whole));
       if (String(Number(whole)) === String(whole)) check();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Packr, Unpackr } from "msgpackr";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import { LatticeError } from "../../src/model/error.ts";
@@ -24,8 +24,8 @@ function refused(bytes: Uint8Array, message: RegExp): void {
   );
 }
 
-test("every value comes back as it was", () => {
-  fc.assert(
+test("every value comes back as it was", async () => {
+  await fc.assert(
     fc.property(anyValue, (value) => {
       assert.deepEqual(decodeValue(encodeValue(value)), value);
     }),
@@ -53,7 +53,7 @@ test("the bytes are MessagePack as anybody else writes and reads it", () => {
   }
 });
 
-test("a value has the same bytes as msgpackr gives it", () => {
+test("a value has the same bytes as msgpackr gives it", async () => {
   const packr = new Packr({ useRecords: false, variableMapSize: true });
   const edges = [0, 0x7f, 0x80, 0xff, 0x100, 0xffff, 0x10000, 0xffffffff, 2 ** 32, -1, -33];
   const low = [-0x20, -0x80, -0x81, -0x8000, -0x8001, -(2 ** 31), -(2 ** 31) - 1, 0.5];
@@ -68,7 +68,7 @@ test("a value has the same bytes as msgpackr gives it", () => {
     ),
   );
   const number = fc.oneof(fc.constantFrom(...edges, ...low), fc.nat(70_000), fc.maxSafeInteger());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(number, sized, anyValue), (value) => {
       const bytes = encodeValue(value);
       assert.equal(Buffer.from(bytes).toString("hex"), packr.pack(value).toString("hex"));
@@ -104,9 +104,9 @@ test("reads every integer and length form, also those that msgpackr never writes
   for (const [bytes, value] of golden) assert.deepEqual(decodeValue(hex(bytes)), value);
 });
 
-test("an independent reader agrees", () => {
+test("an independent reader agrees", async () => {
   const unpackr = new Unpackr({ useRecords: false, mapsAsObjects: true });
-  fc.assert(
+  await fc.assert(
     fc.property(anyValue, (value) => {
       // A leading U+FEFF is what the other reader loses, see the next test, and it renames `__proto__`.
       if (/\ufeff|"__proto__":/.test(JSON.stringify(value))) return;
@@ -182,10 +182,10 @@ test("refuses lengths that the bytes do not have before allocating for them", ()
   }
 });
 
-test("refuses nothing, too little and too much", () => {
+test("refuses nothing, too little and too much", async () => {
   refused(new Uint8Array(0), /ends too early \(byte 0 of 0\)/);
   refused(hex("0101"), /bytes left over \(byte 1 of 2\)/);
-  fc.assert(
+  await fc.assert(
     fc.property(anyValue, (value) => {
       const bytes = encodeValue(value);
       for (let end = 0; end < bytes.length; end += 1 + (end >> 4)) {
@@ -196,7 +196,7 @@ test("refuses nothing, too little and too much", () => {
   );
 });
 
-test("random and damaged bytes give a value or a LatticeError", () => {
+test("random and damaged bytes give a value or a LatticeError", async () => {
   const decode = (bytes: Uint8Array): void => {
     try {
       decodeValue(bytes);
@@ -204,8 +204,8 @@ test("random and damaged bytes give a value or a LatticeError", () => {
       assert.ok(error instanceof LatticeError);
     }
   };
-  fc.assert(fc.property(anyBytes, decode), { numRuns: 500 });
-  fc.assert(
+  await fc.assert(fc.property(anyBytes, decode), { numRuns: 500 });
+  await fc.assert(
     fc.property(anyValue, fc.nat(), fc.nat(255), (value, at, byte) => {
       const bytes = encodeValue(value).slice();
       bytes[at % bytes.length] = byte;

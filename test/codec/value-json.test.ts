@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeBase64, encodeBase64 } from "../../src/codec/base64.ts";
 import { valueFromJson, valueToJson } from "../../src/codec/value-json.ts";
 import { anyBytes, anyValue } from "./values.ts";
@@ -18,11 +18,11 @@ test("an object that looks like bytes stays an object", () => {
   assert.deepEqual(valueToJson({ $bytes: 1, more: 2 }), { $bytes: 1, more: 2 });
 });
 
-test("every value survives JSON", () => {
+test("every value survives JSON", async () => {
   const odd = fc.dictionary(fc.constantFrom("$bytes", "$$bytes", "$", "bytes"), anyValue, {
     noNullPrototype: true,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(anyValue, odd), (value) => {
       const json = JSON.stringify(valueToJson(value));
       assert.deepEqual(valueFromJson(JSON.parse(json), "x"), value);
@@ -40,8 +40,8 @@ test("refuses $bytes that are not padded base64, and names the path", () => {
   }
 });
 
-test("base64 agrees with Node's", () => {
-  fc.assert(
+test("base64 agrees with Node's", async () => {
+  await fc.assert(
     fc.property(anyBytes, (bytes) => {
       const text = encodeBase64(bytes);
       assert.equal(text, Buffer.from(bytes).toString("base64"));

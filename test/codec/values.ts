@@ -1,5 +1,5 @@
 /** Arbitrary `Value`s, as `checkValue` returns them: no -0, well-formed strings. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Value } from "../../src/model/value.ts";
 
 export const anyText: fc.Arbitrary<string> = fc.oneof(

@@ -54,7 +54,7 @@ test("a secret and a public key may be strings, and a public key is never taken 
     "ann",
   );
   const { publicKey, privateKey } = newPair();
-  const pem = String(publicKey.export({ type: "spki", format: "pem" }));
+  const pem = publicKey.export({ type: "spki", format: "pem" });
   for (const key of [pem, pem.replaceAll("\n", "\\n"), ...savedForms(pem), utf16le(pem)]) {
     const auth = jwtAuth({ key, audience: "app" });
     assert.equal(await outcome(auth, sign(privateKey)), "ann");

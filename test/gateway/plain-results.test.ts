@@ -1,7 +1,7 @@
 /** Results that stay within a process are exactly those that encoding and decoding would give. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import { valueToJson } from "../../src/codec/value-json.ts";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
@@ -58,7 +58,7 @@ test("handles and HTTP give what encoding and decoding gives", async () => {
     Object.create(null),
     [Buffer.from("tea")],
     nested(maxValueDepth),
-    ...fc.sample(anyValue, 100),
+    ...(await fc.sample(anyValue, { numRuns: 100 })),
   ]) {
     const expected = decodeValue(encodeValue(checkValue(result, "result")));
     assert.deepEqual(await resultsInProcess(), Array(4).fill(expected));
@@ -70,7 +70,7 @@ test("handles and HTTP give what encoding and decoding gives", async () => {
   }
 });
 
-test("a plain result is measured as long as its encoding", () => {
+test("a plain result is measured as long as its encoding", async () => {
   const edges = [4, 5, 7, 8, 15, 16, 31, 32].flatMap((bits) =>
     [-1, 0, 1].map((n) => 2 ** bits + n),
   );
@@ -78,13 +78,13 @@ test("a plain result is measured as long as its encoding", () => {
   for (const value of [
     ...edges.flatMap((edge) => [edge, -edge, edge + 0.5]),
     ...lengths.flatMap((n) => ["x".repeat(n), "é😀".repeat(n), Array<null>(n).fill(null)]),
-    ...fc.sample(
+    ...(await fc.sample(
       fc.dictionary(fc.uuid(), fc.option(fc.boolean(), { nil: undefined }), {
         size: "medium",
         noNullPrototype: true,
       }),
-      20,
-    ),
+      { numRuns: 20 },
+    )),
   ]) {
     assert.equal(plainBytes(value), encodeValue(checkValue(value, "result")).length);
   }

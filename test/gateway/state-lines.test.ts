@@ -1,7 +1,7 @@
 /** Keys as lines of JSON: out and in again, and what people make of them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { entryOf, lineOf } from "../../src/features/backup/lines/state-lines.ts";
 import type { StateEntry } from "../../src/features/backup/state-entry.ts";
 import { anyValue } from "../codec/values.ts";
@@ -32,8 +32,8 @@ const entry: fc.Arbitrary<StateEntry> = fc.record(
   { requiredKeys: ["function", "key", "state", "changedAt"], noNullPrototype: true },
 );
 
-test("every key is the same after it was a line, whatever the order of its properties", () => {
-  fc.assert(
+test("every key is the same after it was a line, whatever the order of its properties", async () => {
+  await fc.assert(
     fc.property(entry, (one) => {
       const line = lineOf(one);
       assert.ok(!/[\n\r]/.test(line));

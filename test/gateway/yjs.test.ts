@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt, defineFunction, pipe } from "latticework";
 import { connect } from "latticework/client";
 import { startNode, type Node, type Principal } from "latticework/node";
@@ -243,7 +243,7 @@ test("a client that was away for a compaction is closed with 4409 before anythin
   await soon(async () => (await stored("old")).length === 5_001);
 });
 
-test("messages are read as they were written, and any bytes are read or called malformed", () => {
+test("messages are read as they were written, and any bytes are read or called malformed", async () => {
   const entries = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.string({ unit: "grapheme" })));
   const property = fc.property(entries, fc.uint8Array({ max: 4 }), (entries, bytes) => {
     for (const message of [
@@ -260,7 +260,7 @@ test("messages are read as they were written, and any bytes are read or called m
       }
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
 test("a frame that waits for a slow editor keeps no memory but its own", () => {

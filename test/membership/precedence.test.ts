@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { comparePrecedence, type Claim } from "../../src/membership/precedence.ts";
 import type { MemberStatus, MemberUpdate } from "../../src/wire/membership-messages.ts";
 import { singleCore } from "./support/single-core.ts";
@@ -65,7 +65,7 @@ function viewAfter(updates: readonly MemberUpdate[]): unknown {
     .sort();
 }
 
-test("merging in any order, any number of times, ends in the same view", () => {
+test("merging in any order, any number of times, ends in the same view", async () => {
   const orders = fc
     .array(statements, { maxLength: 20 })
     .chain((list) =>
@@ -74,7 +74,7 @@ test("merging in any order, any number of times, ends in the same view", () => {
         fc.shuffledSubarray([...list, ...list], { minLength: 2 * list.length }),
       ),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(orders, ([list, reordered]) => {
       assert.deepEqual(viewAfter(reordered), viewAfter(list));
     }),
@@ -82,8 +82,8 @@ test("merging in any order, any number of times, ends in the same view", () => {
   );
 });
 
-test("the view of a member never steps back", () => {
-  fc.assert(
+test("the view of a member never steps back", async () => {
+  await fc.assert(
     fc.property(fc.array(statements, { maxLength: 30 }), (list) => {
       const core = singleCore();
       for (const one of list) {
@@ -97,12 +97,12 @@ test("the view of a member never steps back", () => {
   );
 });
 
-test("whatever is said about a node, its own incarnation never falls and it stays alive", () => {
+test("whatever is said about a node, its own incarnation never falls and it stays alive", async () => {
   const accusations = fc.array(
     statements.map((one) => ({ ...one, id: "me", boot: 1022 + one.boot })),
     { maxLength: 30 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(accusations, fc.boolean(), (list, asState) => {
       const core = singleCore(["d"]);
       for (const one of list) {

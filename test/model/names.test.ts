@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
 import {
   checkClusterName,
@@ -103,9 +103,9 @@ test("a refusal shows the name and says what to do", () => {
   }, /^LatticeError: key "y{64}…" is refused/);
 });
 
-test("a key is accepted exactly when its UTF-8 form says so", () => {
+test("a key is accepted exactly when its UTF-8 form says so", async () => {
   const encoder = new TextEncoder();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: "binary", maxLength: 300 }), (key) => {
       const fits = key.length > 0 && encoder.encode(key).length <= 512 && !/\p{Cc}/u.test(key);
       (fits ? accepts : refuses)(checkKey, [key]);

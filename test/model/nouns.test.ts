@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { majority } from "../../src/model/acks.ts";
 import { assert as assertHolds, unreachable } from "../../src/model/assert.ts";
 import { noEffects } from "../../src/model/effect-list.ts";
@@ -47,8 +47,8 @@ test("errors know whether a retry helps and whether the call may have run", () =
   assert.ok(!("cause" in new LatticeError("aborted", "x")));
 });
 
-test("a process id splits into the node and boot it was made of", () => {
-  fc.assert(
+test("a process id splits into the node and boot it was made of", async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.maxSafeNat(), (node, boot) => {
       const process = processId(node, boot);
       assert.equal(nodeOf(process), node);
@@ -79,9 +79,9 @@ test("terms are totally ordered, nothing first", () => {
   }
 });
 
-test("hybrid time rises with every event and never lags the clock", () => {
+test("hybrid time rises with every event and never lags the clock", async () => {
   const clock = fc.array(fc.nat(5_000_000_000_000), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(clock, (readings) => {
       let last = 0;
       for (const reading of readings) {

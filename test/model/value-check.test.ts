@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LatticeError, type ErrorCode } from "../../src/model/error.ts";
 import { limits } from "../../src/model/limits.ts";
 import { checkOptionalValue, checkValue } from "../../src/model/value-check.ts";
@@ -169,8 +169,8 @@ test("lets a bare undefined pass where there may be no value", () => {
   assert.equal(checkOptionalValue(1, "x"), 1);
 });
 
-test("accepts every JSON value of whole characters unchanged but for -0", () => {
-  fc.assert(
+test("accepts every JSON value of whole characters unchanged but for -0", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const text = JSON.stringify(value);
       if (!/\\ud[89a-f]../.test(text)) assert.equal(JSON.stringify(checkValue(value, "x")), text);
@@ -178,8 +178,8 @@ test("accepts every JSON value of whole characters unchanged but for -0", () => 
   );
 });
 
-test("never throws anything but a LatticeError", () => {
-  fc.assert(
+test("never throws anything but a LatticeError", async () => {
+  await fc.assert(
     fc.property(
       fc.anything({ withBigInt: true, withMap: true, withSet: true, withDate: true }),
       (value) => {

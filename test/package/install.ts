@@ -26,8 +26,8 @@ function peers(): string[] {
 
 /** As strict as TypeScript can be, declarations of the package included. */
 const userOptions = {
-  target: "ES2023",
-  lib: ["ES2023", "ESNext.Disposable"],
+  target: "ES2025",
+  lib: ["ES2025", "ESNext.Disposable"],
   module: "NodeNext",
   rewriteRelativeImportExtensions: true,
   verbatimModuleSyntax: true,
@@ -49,8 +49,8 @@ const givens = {
 };
 
 /**
- * Compiles all of `source`, a folder of an installed project, to JavaScript beside them: what
- * Node.js 20 can run. `options` replace those above.
+ * Compiles all of `source`, a folder of an installed project, to JavaScript beside them.
+ * `options` replace those above.
  * @throws what the compiler complained of
  */
 export async function compile(source: string, options: object = {}): Promise<void> {

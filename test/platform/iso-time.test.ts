@@ -1,11 +1,11 @@
 /** Times as people write them into files. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isoTime, parseIsoTime } from "../../src/platform/iso-time.ts";
 
-test("a time that was written reads the same", () => {
-  fc.assert(
+test("a time that was written reads the same", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 4e12 }), (time) => {
       assert.equal(parseIsoTime(isoTime(time)), time);
     }),

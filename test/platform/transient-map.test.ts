@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { TransientMap } from "../../src/platform/transient-map.ts";
 
 /** Few and far numbers, of which many share a place. */
@@ -11,8 +11,8 @@ const id = fc.oneof(
 );
 const step = fc.record({ id, isKept: fc.boolean() });
 
-test("it holds what a Map holds", () => {
-  fc.assert(
+test("it holds what a Map holds", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 600 }), (steps) => {
       const table = new TransientMap<number | string, string>();
       const map = new Map<number | string, string>();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
 import type { Timer } from "../../src/platform/platform.ts";
 import { slowCallbackMs, type VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
@@ -141,11 +141,11 @@ describe("virtual time", () => {
     assert.ok(time.pendingCount <= 512, String(time.pendingCount));
   });
 
-  test("events run in the order of due time, then of asking, whatever is cancelled", () => {
+  test("events run in the order of due time, then of asking, whatever is cancelled", async () => {
     const plan = fc.array(fc.record({ delay: fc.nat(20), cancelled: fc.boolean() }), {
       maxLength: 600,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(plan, (steps) => {
         const time = new VirtualTime({ seed: 1 });
         const ran: number[] = [];

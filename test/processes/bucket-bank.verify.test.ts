@@ -131,7 +131,7 @@ async function relayTo(t: TestContext, store: Seaweed) {
     ] as const)
       one.on("error", () => undefined).on("close", () => other.destroy());
     far.pipe(near);
-    near.on("data", (bytes) => {
+    near.on("data", (bytes: Buffer) => {
       if (killed === undefined || !bytes.includes("PUT /shop/bank/data/"))
         return void far.write(bytes);
       const resolve = killed;

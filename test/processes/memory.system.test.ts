@@ -31,7 +31,7 @@ test("new keys are refused before memory runs out, and those that are there are 
   assert.ok(served > 0 && written > 1_000, String(written));
 });
 
-test("the same holds with young spaces as large as those of Node.js 24", async () => {
+test("the same holds with young spaces of 64 MiB", async () => {
   const { refused, isThere } = await fill("note", 64);
   assert.deepEqual([refused, isThere], [{ code: "overloaded", retryable: true }, true]);
 });

@@ -153,7 +153,7 @@ test("an old Node", async () => {
   const preload = `Object.defineProperty(process.versions, "node", { value: "18.20.4" })`;
   const ended = await run([], ["--import", `data:text/javascript,${encodeURIComponent(preload)}`]);
   assert.equal(ended.code, 1);
-  assert.match(said(ended), /needs Node\.js 20\.19\.0 or newer and this is 18\.20\.4/);
+  assert.match(said(ended), /needs Node\.js 26\.0\.0 or newer and this is 18\.20\.4/);
 });
 
 test("a dead join address: the node waits, and joins who comes there", async () => {

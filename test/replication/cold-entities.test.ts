@@ -1,7 +1,7 @@
 /** A copy with cold entities behaves like one without, and reads them only when it must. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import type { Chunked } from "../../src/model/chunked.ts";
 import { byteCountOf, bytesOf } from "../../src/model/cold-image.ts";
@@ -297,10 +297,10 @@ test("a replay applies no commit that a later eviction replaces", (t) => {
   assert.deepEqual([log.replayed().digest(), log.readCount], [log.copy.digest(), 0]);
 });
 
-test("no order of changes, evictions, cleaning and snapshots makes a difference", (t) => {
+test("no order of changes, evictions, cleaning and snapshots makes a difference", async (t) => {
   lowerLimits(t, changeLimits, { shareMax: Infinity, countFactor: 1 / 4 });
   const step = fc.tuple(fc.nat(999), fc.constantFrom(...names), fc.constantFrom(5, 900, 3_000));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
       const [log, model] = [new Journaled(), emptyCopy()];
       const { copy } = log;

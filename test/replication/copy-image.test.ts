@@ -1,7 +1,7 @@
 /** Partial images: what they leave out is what the receiver holds already, and nothing else. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import { basisFor, canInstall } from "../../src/replication/copy/images.ts";
@@ -109,9 +109,9 @@ test("commits that a follower knows to be committed before its primary does are 
   assert.equal(follower.loadEntity("vault/k")!.contentHash(), before);
 });
 
-test("an image names what was touched since, whatever that is", () => {
+test("an image names what was touched since, whatever that is", async () => {
   const draws = fc.array(fc.nat(4), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(draws, fc.boolean(), (drawn, isInherited) => {
       const term = { number: 1, process: "a#1" };
       const copy = new Copy(commitSets, "g", term, "a#1");

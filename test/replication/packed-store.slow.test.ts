@@ -1,7 +1,7 @@
 /** Packed entities: nobody can tell a copy that holds some from one that holds none. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import { putBack } from "../../src/replication/keys/packing.ts";
@@ -286,11 +286,11 @@ test("what a replay has left unread forgets calls as the copy did meanwhile", ()
   assert.equal(again.calls.retryBytes, copy.calls.retryBytes);
 });
 
-test("a replay with a packed store sends the same images as the copy, from wherever it once stood", () => {
+test("a replay with a packed store sends the same images as the copy, from wherever it once stood", async () => {
   const changes = ["commit", "commit", "append", "append", "reap"] as const;
   const kinds = fc.constantFrom(...changes, "know", "term", "passivate");
   const steps = fc.array(fc.tuple(kinds, fc.nat(7)), { maxLength: 40, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const { copy, again, replay } = replayed();
       const newest = copyOf([]);

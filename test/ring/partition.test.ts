@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { partitionOf, routingKey } from "../../src/ring/partition.ts";
 import { computeGolden } from "./golden.ts";
 
@@ -30,8 +30,8 @@ test("function and key cannot run into each other", () => {
   assert.notEqual(routingKey("ab", "c"), routingKey("a", "bc"));
 });
 
-test("a partition is an integer below the count", () => {
-  fc.assert(
+test("a partition is an integer below the count", async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.string(), fc.nat(16), (name, key, power) => {
       const count = 2 ** power;
       const partition = partitionOf(name, key, count);

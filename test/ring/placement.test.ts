@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   noOwner,
   placementOf,
@@ -66,8 +66,8 @@ const anyMembers = fc.uniqueArray(
 
 const small = { partitionCount: 64 };
 
-test("the order in which members are learnt does not matter", () => {
-  fc.assert(
+test("the order in which members are learnt does not matter", async () => {
+  await fc.assert(
     fc.property(
       anyMembers.chain((list) =>
         fc.tuple(fc.constant(list), fc.shuffledSubarray(list, { minLength: list.length })),
@@ -83,8 +83,8 @@ test("the order in which members are learnt does not matter", () => {
   );
 });
 
-test("every partition has as many different owners as there can be", () => {
-  fc.assert(
+test("every partition has as many different owners as there can be", async () => {
+  await fc.assert(
     fc.property(anyMembers, fc.integer({ min: 1, max: 5 }), (list, replicas) => {
       const placement = placementOf(list, { ...small, replicas });
       const ids = new Set(list.map(({ id }) => id));
@@ -99,8 +99,8 @@ test("every partition has as many different owners as there can be", () => {
   );
 });
 
-test("no member gets more primaries than its cap while others have room", () => {
-  fc.assert(
+test("no member gets more primaries than its cap while others have room", async () => {
+  await fc.assert(
     fc.property(anyMembers, (list) => {
       const sum = list.reduce((total, { weight }) => total + Math.round(weight * 10), 0);
       const { primaries } = loadOf(placementOf(list, small));

@@ -1,7 +1,7 @@
 /** The call engine, against the plain list of open calls that it stands for. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   CallEngine,
   type AttemptFailure,
@@ -47,8 +47,8 @@ const step = fc.oneof(
   fc.record({ wakes: fc.nat() }),
 );
 
-test("in whatever order calls fail and end, it knows what is over, and holds only calls behind one that waits", () => {
-  fc.assert(
+test("in whatever order calls fail and end, it knows what is over, and holds only calls behind one that waits", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
       const engine = newEngine();
       const open: TestCall[] = [];

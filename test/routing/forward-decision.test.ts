@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decideForward, maxHops, type ArrivedCall } from "../../src/routing/forward-decision.ts";
 
 function arrived(overrides: Partial<ArrivedCall> = {}): ArrivedCall {
@@ -96,7 +96,7 @@ for (const { name, call, expect } of cases) {
   });
 }
 
-test("whatever nodes believe, a call comes to rest within three legs", () => {
+test("whatever nodes believe, a call comes to rest within three legs", async () => {
   const ids = ["a", "b", "c", "d"];
   const belief = fc.record({
     role: fc.constantFrom("primary" as const, "owner" as const, "stranger" as const),
@@ -105,7 +105,7 @@ test("whatever nodes believe, a call comes to rest within three legs", () => {
     owners: fc.shuffledSubarray(ids),
     links: fc.subarray(ids),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(belief, belief, belief, belief), (beliefs) => {
       let at = "a";
       let from = "";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
 import { maxOwnersKept, maxPartitionCount, RoutingTable } from "../../src/routing/routing-table.ts";
 import type { TableMessage } from "../../src/wire/messages.ts";
@@ -163,13 +163,13 @@ test("ignores owners and partitions that are out of range", () => {
   assert.deepEqual(owners(routes, 1), ["c"]);
 });
 
-test("deltas in order lead to the same owners as one full table", () => {
+test("deltas in order lead to the same owners as one full table", async () => {
   const ids = ["a", "b", "c", "d", "e"];
   const ownerList = fc.uniqueArray(fc.integer({ min: 0, max: 4 }), {
     minLength: 1,
     maxLength: 4,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(
         fc.record({

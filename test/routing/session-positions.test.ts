@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
 import { labelFor, withSearched, type SeenPosition } from "../../src/model/log-position.ts";
 import { SessionPositions } from "../../src/routing/session-positions.ts";
@@ -39,7 +39,7 @@ test("a token goes on where the session was", () => {
   }, /is from a cluster with 1024 partitions, but this one has 256/);
 });
 
-test("tokens are read as they were written, and are small", () => {
+test("tokens are read as they were written, and are small", async () => {
   const logPosition = fc
     .tuple(
       fc.integer({ min: 1, max: 2 ** 40 }),
@@ -50,7 +50,7 @@ test("tokens are read as they were written, and are small", () => {
   const positions = fc.array(fc.tuple(fc.integer({ min: 0, max: 255 }), logPosition), {
     maxLength: 300,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(positions, fc.boolean(), fc.nat(9), (entries, isPartial, step) => {
       const settled = new Set(entries.map(([p]) => p).filter((p) => p % step === 0));
       const token = { partitionCount: 256, positions: new Map(entries), isPartial, settled };
@@ -96,7 +96,7 @@ test("a token of calls alone stays whole, however long it is", () => {
   assert.deepEqual([positions.size, isPartial], [1_024, false]);
 });
 
-test("what is no token is refused, whatever it is", () => {
+test("what is no token is refused, whatever it is", async () => {
   const good = new SessionPositions("");
   good.note([{ partition: 1, mark: at(1, "a#1", 1) }]);
   const token = good.token(8);
@@ -114,7 +114,7 @@ test("what is no token is refused, whatever it is", () => {
   ]) {
     assert.throws(() => readToken(bad), isRefused, bad);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), (text) => {
       try {
         readToken(text);

@@ -1,7 +1,7 @@
 /** The table of unsettled calls, against the plain list that it stands for. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { UnsettledCalls, type UnsettledCall } from "../../src/routing/unsettled-calls.ts";
 
 interface TestCall extends UnsettledCall<TestCall> {
@@ -37,8 +37,8 @@ const step = fc.oneof(
   fc.record({ settled: fc.nat() }),
 );
 
-test("what was received is what lies below the oldest unsettled call of the entity", () => {
-  fc.assert(
+test("what was received is what lies below the oldest unsettled call of the entity", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const table = new UnsettledCalls<TestCall>();
       const calls: TestCall[] = [];

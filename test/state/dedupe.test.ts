@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { EndedCall } from "../../src/state/envelope/call-record.ts";
 import { DedupeTable } from "../../src/state/envelope/dedupe.ts";
 import { Draft } from "../../src/state/draft.ts";
@@ -252,8 +252,8 @@ const call = fc.record({
   until: fc.integer({ min: 1, max: 40 }),
 });
 
-test("it answers like a list of all calls that are neither settled nor over", () => {
-  fc.assert(
+test("it answers like a list of all calls that are neither settled nor over", async () => {
+  await fc.assert(
     fc.property(fc.array(call, { maxLength: 30 }), fc.nat(40), (calls, watermark) => {
       let table = new DedupeTable();
       const all: EndedCall[] = [];
@@ -284,7 +284,7 @@ test("it answers like a list of all calls that are neither settled nor over", ()
   );
 });
 
-test("a mark that moves in place equals a new record, and changes no clone or earlier listing", () => {
+test("a mark that moves in place equals a new record, and changes no clone or earlier listing", async () => {
   const step = fc.record({
     caller: fc.constantFrom("a", "b"),
     late: fc.constantFrom(0, 0, 0, 3),
@@ -294,7 +294,7 @@ test("a mark that moves in place equals a new record, and changes no clone or ea
     outcome: fc.constantFrom(none, none, none, numbered(1)),
     after: fc.constantFrom("", "", "", "clone", "list", "end", "expire"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), (steps) => {
       const table = new DedupeTable();
       let model = new DedupeTable();

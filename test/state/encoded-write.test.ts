@@ -1,7 +1,7 @@
 /** A follower leaves larger values encoded, and yet holds what its primary holds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import { crdt } from "../../src/definition/kinds.ts";
 import { maxValueDepth, type Value } from "../../src/model/value.ts";
@@ -51,8 +51,8 @@ test("concurrent values stay encoded, so that a merge does not decode both sides
   assert.deepEqual(plainOf(merged, shape), { latest: [3, sample] });
 });
 
-test("any values, also concurrent ones, have the same bytes and size on a follower", () => {
-  fc.assert(
+test("any values, also concurrent ones, have the same bytes and size on a follower", async () => {
+  await fc.assert(
     fc.property(anyValue, anyValue, (one, other) => {
       const [primary, fork, follower] = [
         Entity.create(name),

@@ -1,7 +1,7 @@
 /** Rebasing a fork whose log a takeover left out, and the conflicts of merging one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { StateCommit } from "../../src/state/commit.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { conflictsOf } from "../../src/state/forks/conflicts.ts";
@@ -69,7 +69,7 @@ function turnsOf(fate: RebaseStep["fate"], group: readonly number[]) {
   return changesOf(group).map((changes) => [fate, runOf(changes)] as const);
 }
 
-function checkRebases(group: readonly number[], dropped: readonly number[]): void {
+async function checkRebases(group: readonly number[], dropped: readonly number[]): Promise<void> {
   const few = { maxLength: 4 };
   const kept = turnsOf("kept", group);
   const log = dropped.length === 0 ? kept : fc.oneof(kept, turnsOf("dropped", dropped));
@@ -79,26 +79,26 @@ function checkRebases(group: readonly number[], dropped: readonly number[]): voi
     fc.array(log, few),
     fc.array(turnsOf("own", group), few),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(intact, parts, ([, first], turns) => assertRebases(first, turns.flat())),
     { numRuns: 25 },
   );
 }
 
-test("kept commits and the fork's own give the state that the fork had", () => {
+test("kept commits and the fork's own give the state that the fork had", async () => {
   // An uncommitted send is never confirmed, as action 24 would do.
   for (const group of groups)
-    checkRebases(
+    await checkRebases(
       group.map((what) => (what === 24 ? 0 : what)),
       [],
     );
 });
 
-test("dropped commits leave no trace, and later removals take no more than is there", () => {
-  checkRebases([0, 3, 10, 11], [0, 3, 10]);
-  checkRebases([12, 14, 15, 19, 20], [12, 19]);
-  checkRebases([7, 8, 9, 16, 17, 18], [7, 16]);
-  checkRebases([26, 27, 28], [26]);
+test("dropped commits leave no trace, and later removals take no more than is there", async () => {
+  await checkRebases([0, 3, 10, 11], [0, 3, 10]);
+  await checkRebases([12, 14, 15, 19, 20], [12, 19]);
+  await checkRebases([7, 8, 9, 16, 17, 18], [7, 16]);
+  await checkRebases([26, 27, 28], [26]);
 });
 
 const append =

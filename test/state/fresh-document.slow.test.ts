@@ -1,7 +1,7 @@
 /** Texts that are edited for long: their history goes, and nobody notices. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { applyUpdate, Doc } from "yjs";
 import { limits } from "../../src/model/limits.ts";
 import { documentBytesMax } from "../../src/state/documents/document-section.ts";
@@ -173,7 +173,7 @@ test("what a call does in a split fits in one message, or is refused", () => {
   assert.equal(textOf(stream.follower), "b".repeat(documentBytesMax));
 });
 
-test("whatever is done, owners hold the same and no text of a fork is lost", () => {
+test("whatever is done, owners hold the same and no text of a fork is lost", async () => {
   const deed = fc.record({
     type: fc.constantFrom(
       "turn",
@@ -189,7 +189,7 @@ test("whatever is done, owners hold the same and no text of a fork is lost", () 
     at: fc.nat(40),
     length: fc.nat(3),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(deed, { minLength: 5, maxLength: 40 }), fc.nat(), (deeds, order) => {
       const stream = new Stream(3);
       const forks: Fork[] = [];

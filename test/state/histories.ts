@@ -4,7 +4,7 @@
  * more than once.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";

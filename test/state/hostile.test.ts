@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
@@ -21,8 +21,8 @@ function survives(attempt: () => void): boolean {
   }
 }
 
-test("garbage is refused as a copy and as a change", () => {
-  fc.assert(
+test("garbage is refused as a copy and as a change", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, withVersion) => {
       const starting = (version: number): Uint8Array =>
         withVersion ? Uint8Array.of(version, ...bytes) : bytes;
@@ -38,8 +38,8 @@ test("garbage is refused as a copy and as a change", () => {
   );
 });
 
-test("a damaged or cut copy is refused or usable, never a crash", () => {
-  fc.assert(
+test("a damaged or cut copy is refused or usable, never a crash", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(), fc.nat(255), fc.boolean(), (script, at, byte, cut) => {
       const entity = play(script).replicas[0]!;
       const image = entity.encode();
@@ -60,8 +60,8 @@ test("a damaged or cut copy is refused or usable, never a crash", () => {
   );
 });
 
-test("a damaged change is refused whole or applied", () => {
-  fc.assert(
+test("a damaged change is refused whole or applied", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(), fc.nat(255), (script, at, byte) => {
       const { commits } = play(script);
       const entity = Entity.create(name);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
@@ -54,8 +54,8 @@ function joined(...entities: readonly Entity[]): Entity {
   return result;
 }
 
-test("merging is commutative, associative and idempotent", () => {
-  fc.assert(
+test("merging is commutative, associative and idempotent", async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       const [a, b, c] = play(script).replicas as [Entity, Entity, Entity];
       assert.deepEqual(imageOf(joined(a, b)), imageOf(joined(b, a)));
@@ -67,8 +67,8 @@ test("merging is commutative, associative and idempotent", () => {
   );
 });
 
-test("commits in any order and number make what merging the copies makes", () => {
-  fc.assert(
+test("commits in any order and number make what merging the copies makes", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(), fc.nat(), (script, order, again) => {
       const { replicas, commits } = play(script);
       const target = Entity.create(name);
@@ -82,8 +82,8 @@ test("commits in any order and number make what merging the copies makes", () =>
   );
 });
 
-test("a copy that has some commits merges to the same as one that has them all", () => {
-  fc.assert(
+test("a copy that has some commits merges to the same as one that has them all", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(), fc.nat(40), (script, order, count) => {
       const { replicas, commits } = play(script);
       const some = Entity.create(name);
@@ -98,8 +98,8 @@ test("a copy that has some commits merges to the same as one that has them all",
   );
 });
 
-test("what is encoded and decoded is the same and stays usable", () => {
-  fc.assert(
+test("what is encoded and decoded is the same and stays usable", async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       for (const replica of play(script).replicas) {
         const read = Entity.decode(name, replica.encode());
@@ -118,8 +118,8 @@ test("what is encoded and decoded is the same and stays usable", () => {
   );
 });
 
-test("a clone and its original do not see each other's changes", () => {
-  fc.assert(
+test("a clone and its original do not see each other's changes", async () => {
+  await fc.assert(
     fc.property(steps, steps, (script, more) => {
       const { replicas } = play(script);
       const entity = replicas[0]!;
@@ -144,8 +144,8 @@ test("a clone and its original do not see each other's changes", () => {
   );
 });
 
-test("digests are equal exactly when generation and vectors are, and then contents are", () => {
-  fc.assert(
+test("digests are equal exactly when generation and vectors are, and then contents are", async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       const { replicas } = play(script);
       for (const a of replicas) {
@@ -186,8 +186,8 @@ test("the hash of a table covers the key and the value of every row", () => {
   }
 });
 
-test("a draft that is dropped leaves nothing behind", () => {
-  fc.assert(
+test("a draft that is dropped leaves nothing behind", async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       const entity = play(script).replicas[1]!;
       const before = imageOf(entity);
@@ -210,8 +210,8 @@ test("a draft that is dropped leaves nothing behind", () => {
   );
 });
 
-test("the size that is kept up to date equals the size that is counted anew", () => {
-  fc.assert(
+test("the size that is kept up to date equals the size that is counted anew", async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       for (const replica of play(script).replicas) {
         const read = Entity.decode(name, replica.encode());

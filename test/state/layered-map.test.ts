@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LayeredMap } from "../../src/state/crdt/layered-map.ts";
 
 const writes = fc.array(fc.record({ key: fc.nat(40), remove: fc.boolean(), fork: fc.nat(9) }), {
   maxLength: 200,
 });
 
-test("a layered map holds what a plain one holds, and forks do not change what they came from", () => {
-  fc.assert(
+test("a layered map holds what a plain one holds, and forks do not change what they came from", async () => {
+  await fc.assert(
     fc.property(writes, (script) => {
       let map = new LayeredMap<{ n: number }>();
       const plain = new Map<string, { n: number }>();

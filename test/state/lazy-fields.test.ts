@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { hash53 } from "../../src/codec/hash53.ts";
 import { murmur3 } from "../../src/codec/murmur3.ts";
 import { lazyLimits } from "../../src/state/encoding/node-bytes.ts";
@@ -23,8 +23,8 @@ function assertPacksAlike(entity: Entity, eager: Entity): void {
   assert.deepEqual(entity.pack(), { bytes: eager.encodeChunked(), summary: eager.summary() });
 }
 
-test("a lazily decoded entity has the bytes, hash and size of an eager one after any commits", () => {
-  fc.assert(
+test("a lazily decoded entity has the bytes, hash and size of an eager one after any commits", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(), (script, order) => {
       const { replicas, commits } = play(script);
       let eager = replicas[1]!;

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { name, onTheWire, shape, shuffled, turn, writers } from "./histories.ts";
@@ -37,8 +37,8 @@ function survives(add: Deed, all: readonly Deed[]): boolean {
   );
 }
 
-test("a delete takes what it has seen, and what was done at the same time survives", () => {
-  fc.assert(
+test("a delete takes what it has seen, and what was done at the same time survives", async () => {
+  await fc.assert(
     fc.property(deeds, fc.nat(), (script, order) => {
       const replicas = writers.map(() => Entity.create(name));
       const done: Deed[] = [];

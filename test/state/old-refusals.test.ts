@@ -1,7 +1,7 @@
 /** The refused sends that versions up to 0.8.0 have stored apart. `kept-work.system.test.ts` opens a sample. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { OldRefusals, oldRefusalsMax } from "../../src/state/envelope/old-refusals.ts";
@@ -90,9 +90,9 @@ const failedSends: fc.Arbitrary<OldRefusals> = fc
   )
   .map(([kept, dropped]) => OldRefusals.of(kept, dropped));
 
-test("joining is commutative, associative and idempotent, also where the oldest are pushed out", () => {
+test("joining is commutative, associative and idempotent, also where the oldest are pushed out", async () => {
   let isFull = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(failedSends, failedSends, failedSends, (a, b, c) => {
       assert.deepEqual(a.joined(b), b.joined(a));
       assert.deepEqual(a.joined(b).joined(c), a.joined(b.joined(c)));
@@ -106,8 +106,8 @@ test("joining is commutative, associative and idempotent, also where the oldest 
   assert.ok(isFull > caseCount(20), String(isFull));
 });
 
-test("one refusal after the other, dropped in between, makes what joining them makes", () => {
-  fc.assert(
+test("one refusal after the other, dropped in between, makes what joining them makes", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(failedSend, fc.boolean()), { maxLength: 260, size: "max" }),
       (steps) => {

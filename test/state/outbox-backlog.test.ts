@@ -1,7 +1,7 @@
 /** An outbox behaves like a sorted list, but a change does not walk the calls that wait in it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Outbox, sendBytes, type OutboxEntry } from "../../src/state/envelope/outbox.ts";
 import { compareSends, isSameSend, type SendRequest } from "../../src/state/envelope/send.ts";
 
@@ -14,7 +14,7 @@ function entry(writer: number, number: number, hybridTime = number): OutboxEntry
 const keyOf = ({ key }: SendRequest): string => key;
 const bytesOf = (list: OutboxEntry[]): number => list.reduce((sum, e) => sum + sendBytes(e), 0);
 
-test("an outbox and its clones agree with sorted lists after any changes", () => {
+test("an outbox and its clones agree with sorted lists after any changes", async () => {
   const step = fc.tuple(fc.boolean(), fc.nat(2), fc.nat(20), fc.nat(5), fc.nat());
   const property = fc.property(fc.array(step, { maxLength: 200, size: "max" }), (steps) => {
     const outbox = new Outbox();
@@ -44,7 +44,7 @@ test("an outbox and its clones agree with sorted lists after any changes", () =>
       past.push({ clone: outbox.clone(), list });
     }
   });
-  fc.assert(property, { numRuns: 50, seed: 1 });
+  await fc.assert(property, { numRuns: 50, seed: 1 });
 });
 
 /** Counts how often the outbox reads its entries while 1,000 calls pass through it. */

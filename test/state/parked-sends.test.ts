@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { cutEntryOf } from "../../src/features/backup/cut-entry.ts";
 import type { CommitLike } from "../../src/state/commit-like.ts";
 import { Draft } from "../../src/state/draft.ts";
@@ -33,7 +33,7 @@ const changes: readonly ((draft: Draft, message: string) => void)[] = [
   },
 ];
 
-test("parked sends depend only on the set of commits, whether they are applied or merged", () => {
+test("parked sends depend only on the set of commits, whether they are applied or merged", async () => {
   const step = fc.tuple(fc.nat(2), fc.nat(changes.length + 1), fc.nat());
   const converges = fc.property(fc.array(step, { maxLength: 50, size: "max" }), (steps) => {
     const copies = [0, 1, 2].map(() => Entity.create(name));
@@ -55,7 +55,7 @@ test("parked sends depend only on the set of commits, whether they are applied o
       assert.equal(merged.byteSize, applied.byteSize);
     }
   });
-  fc.assert(converges, { numRuns: 300, seed: 1 });
+  await fc.assert(converges, { numRuns: 300, seed: 1 });
 });
 
 /** Written in cluster format 10: a send, its parking with two losses, and the result. Never edit. */

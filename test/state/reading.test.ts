@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { sameValue } from "../../src/codec/same-value.ts";
 import type { Value } from "../../src/model/value.ts";
 import { LayeredMap } from "../../src/state/crdt/layered-map.ts";
@@ -14,12 +14,12 @@ function assertSizes({ live }: TurnDraft): void {
     assert.equal(map.size, [...map.keys()].length);
 }
 
-test("the size of a nested map is the number of its keys, through tombstones and clones", () => {
+test("the size of a nested map is the number of its keys, through tombstones and clones", async () => {
   const changes = changesOf([12, 12, 14, 14, 15, 16, 17, 18, 19, 19, 20]);
   const turns = fc.array(fc.tuple(fc.constantFrom(...writers), changes, fc.boolean()), {
     minLength: 10,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(turns, (script) => {
       const entity = Entity.create(name);
       const clones: Entity[] = [];

@@ -1,7 +1,7 @@
 /** Of random histories of terms and forks: whether ended terms are retired shows nowhere. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
@@ -124,8 +124,8 @@ const clearedTwice = [
   deed("turn", [24, 0], [0, 0]),
 ];
 
-test("whatever happens, terms that are retired leave what all see as it would be without", () => {
-  fc.assert(
+test("whatever happens, terms that are retired leave what all see as it would be without", async () => {
+  await fc.assert(
     fc.property(deeds, fc.integer({ min: 1, max: 3 }), (script, retireAt) => {
       const retiring = playDeeds(script, retireAt);
       const keeping = playDeeds(script, Infinity);
@@ -152,8 +152,8 @@ test("whatever happens, terms that are retired leave what all see as it would be
   );
 });
 
-test("copies of another genesis, from before and after retirements, join a table as they join a map", () => {
-  fc.assert(
+test("copies of another genesis, from before and after retirements, join a table as they join a map", async () => {
+  await fc.assert(
     fc.property(deeds, fc.nat(10), fc.integer({ min: 1, max: 3 }), (script, cut, retireAt) => {
       const early = playDeeds(script.slice(0, cut), retireAt).primary.encode();
       const late = playDeeds(script, retireAt).primary.encode();

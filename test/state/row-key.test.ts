@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RowKey } from "../../src/definition/table.ts";
 import { decodeRowKey, encodeRowKey } from "../../src/state/tables/row-key.ts";
 import { parseConditions } from "../../src/state/tables/row-range.ts";
@@ -32,8 +32,8 @@ function matches(key: RowKey, conditions: object): boolean {
   return from <= encode(key) && encode(key) < to;
 }
 
-test("a row key survives its encoding and UTF-8", () => {
-  fc.assert(
+test("a row key survives its encoding and UTF-8", async () => {
+  await fc.assert(
     fc.property(rowKey, (key) => {
       assert.deepEqual(decodeRowKey(Buffer.from(encode(key)).toString()), key);
     }),
@@ -41,8 +41,8 @@ test("a row key survives its encoding and UTF-8", () => {
   );
 });
 
-test("encoded row keys sort as the keys do, and conditions follow that order", () => {
-  fc.assert(
+test("encoded row keys sort as the keys do, and conditions follow that order", async () => {
+  await fc.assert(
     fc.property(rowKey, rowKey, (key, other) => {
       for (const bound of [key, other]) {
         const order = compare(key, bound);
@@ -54,8 +54,8 @@ test("encoded row keys sort as the keys do, and conditions follow that order", (
   );
 });
 
-test("a prefix matches the beginning of a string, or whole items of an array", () => {
-  fc.assert(
+test("a prefix matches the beginning of a string, or whole items of an array", async () => {
+  await fc.assert(
     fc.property(rowKey, fc.oneof(text, array), (key, prefix) => {
       const begins = typeof key !== "number" && compare(key.slice(0, prefix.length), prefix) === 0;
       assert.equal(matches(key, { prefix }), begins);

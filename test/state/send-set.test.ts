@@ -1,7 +1,7 @@
 /** A set of sends behaves like a sorted list, also when it is large. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { OutboxEntry } from "../../src/state/envelope/outbox.ts";
 import { SendSet } from "../../src/state/envelope/send-set.ts";
 import { compareSends, type SendId } from "../../src/state/envelope/send.ts";
@@ -28,7 +28,7 @@ const run = fc.record({
   pick: fc.nat(),
 });
 
-test("every version of a set agrees with a sorted list, and knows what it adds to any other", () => {
+test("every version of a set agrees with a sorted list, and knows what it adds to any other", async () => {
   const property = fc.property(fc.array(run, { maxLength: 14, size: "max" }), (runs) => {
     const model = new Map<number, OutboxEntry>();
     let set = SendSet.empty;
@@ -61,7 +61,7 @@ test("every version of a set agrees with a sorted list, and knows what it adds t
       versions.push(now);
     }
   });
-  fc.assert(property, { numRuns: 20, seed: 1 });
+  await fc.assert(property, { numRuns: 20, seed: 1 });
 });
 
 test("a large set that loses its sends one by one ends as the empty set", () => {

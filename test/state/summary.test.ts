@@ -1,7 +1,7 @@
 /** A summary tells the truth about an entity, and survives encoding. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readSummary, summaryBytes, writeSummary } from "../../src/model/entity-summary.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
@@ -9,7 +9,7 @@ import { name, play, steps, turn } from "./histories.ts";
 
 before(loadYjs);
 
-test("a summary survives encoding, and holds for the decoded entity", () => {
+test("a summary survives encoding, and holds for the decoded entity", async () => {
   const view = new DataView(new ArrayBuffer(3 + summaryBytes));
   const holds = fc.property(steps, (script) => {
     for (const entity of play(script).replicas) {
@@ -22,7 +22,7 @@ test("a summary survives encoding, and holds for the decoded entity", () => {
       assert.equal(decoded.mayComeAgain(summary.hashFrom), false);
     }
   });
-  fc.assert(holds, { seed: 1, numRuns: 150 });
+  await fc.assert(holds, { seed: 1, numRuns: 150 });
 });
 
 test("a stored summary keeps its meaning", () => {

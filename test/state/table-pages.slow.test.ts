@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { concatBytes } from "../../src/codec/concat-bytes.ts";
 import type { Block } from "../../src/model/paged-image.ts";
 import type { Value } from "../../src/model/value.ts";
@@ -68,11 +68,11 @@ function assertLikeMap(entity: Entity, from: string, to: string): void {
   }
 }
 
-test("a table holds the cells that a map holds after the same writes, removals and merges", () => {
+test("a table holds the cells that a map holds after the same writes, removals and merges", async () => {
   Object.assign(treeLimits, tiny);
   const key = fc.oneof(fc.nat(40).map(String), fc.constantFrom("", "é", "\uffff", "😀"));
   const step = fc.tuple(fc.nat(19), fc.nat(2), key, key);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 150, size: "max" }), (steps) => {
       const copies = upTo(3).map(() => Entity.create(name));
       for (const [action, at, row, bound] of steps) {
@@ -94,7 +94,7 @@ test("a table holds the cells that a map holds after the same writes, removals a
   );
 });
 
-test("tables that are read on demand behave like those in memory, and count what is unread", () => {
+test("tables that are read on demand behave like those in memory, and count what is unread", async () => {
   Object.assign(treeLimits, tiny);
   const step = fc.tuple(fc.nat(20), fc.constantFrom("o/rows", "o/more"), fc.nat(70).map(keyOf));
   const steps = fc.array(step, { maxLength: 60, size: "max" });
@@ -106,7 +106,7 @@ test("tables that are read on demand behave like those in memory, and count what
     const table = asTable(entity.contents.get(field));
     return [entity.summary(), table?.rank(row), table?.rows({ from: row }).next().value];
   }
-  fc.assert(
+  await fc.assert(
     fc.property(steps, steps, fc.integer({ min: 1, max: 900 }), (before, after, chunkBytes) => {
       const entity = Entity.create(name);
       for (const each of before) act(entity, each);
@@ -190,11 +190,11 @@ test("the state hash depends on the rows, but not on how pages are split", () =>
   assert.notEqual(small.stateHash(), large.stateHash());
 });
 
-test("an image whose pages are damaged or cut is refused", () => {
+test("an image whose pages are damaged or cut is refused", async () => {
   Object.assign(treeLimits, tiny);
   const indexes = fc.array(fc.nat(99), { minLength: 1 });
   const flips = fc.integer({ min: 1, max: 255 });
-  fc.assert(
+  await fc.assert(
     fc.property(indexes, fc.nat(), flips, (rows, place, flip) => {
       const image = filled(rows).encode();
       const start = Buffer.from(image).indexOf("o/rows") + "o/rows".length;
@@ -224,7 +224,7 @@ test("a stored image of format 10 with two pages and concurrent writes opens who
   assert.equal(entity.stateHash(), 6772763106295606);
 });
 
-test("a row is found where `<` puts its key, whatever its characters", () => {
+test("a row is found where `<` puts its key, whatever its characters", async () => {
   const unit = fc.constantFrom(
     "\0",
     "a",
@@ -240,7 +240,7 @@ test("a row is found where `<` puts its key, whatever its characters", () => {
   const keys = fc.string({ unit, maxLength: 4 });
   const entry = { writer: 1, sequence: 1, hybridTime: 1, value: "x".repeat(130), bytes: 0 };
   const cell = linkedCell([rawEntry(entry)]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(keys), keys, (stored, absent) => {
       const rows = stored.sort().map((key) => encodeRow(key, cell));
       for (const key of [...stored, absent]) {

@@ -1,7 +1,7 @@
 /** Compares a table under random operations with a sorted array, which shares no code with it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
@@ -170,8 +170,8 @@ const scripts = keyPools.chain((pool) => {
   return fc.array(turn, { maxLength: 20, size: "max" });
 });
 
-test("a table reads like a sorted array: within a turn, after it, on a follower and in old clones", () => {
-  fc.assert(
+test("a table reads like a sorted array: within a turn, after it, on a follower and in old clones", async () => {
+  await fc.assert(
     fc.property(scripts, (script) => {
       let entity = Entity.create(name);
       const follower = Entity.create(name);

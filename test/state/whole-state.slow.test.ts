@@ -1,7 +1,7 @@
 /** What an entity holds, written anew elsewhere: by what a backup keeps, and by what people read. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { hybridTicksPerMs } from "../../src/model/time.ts";
 import type { Value } from "../../src/model/value.ts";
@@ -59,8 +59,8 @@ function imageOf(entity: Entity): object {
   };
 }
 
-test("whatever an entity holds arrives whole, with timers and expiry, and once", () => {
-  fc.assert(
+test("whatever an entity holds arrives whole, with timers and expiry, and once", async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       for (const source of play(script).replicas) {
         for (const read of [asKept, asRead]) {
@@ -80,9 +80,9 @@ test("whatever an entity holds arrives whole, with timers and expiry, and once",
   );
 });
 
-test("an envelope arrives whole over the wire, and its sends are confirmed like any other", () => {
+test("an envelope arrives whole over the wire, and its sends are confirmed like any other", async () => {
   let sendCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (script) => {
       for (const source of play(script).replicas) {
         const envelope = wholeEnvelopeOf(source);
@@ -210,10 +210,10 @@ test("a state that people have made too large is refused; one that was read off 
   assert.equal(adopt(Entity.create(name), { fields, changedAt: 1 }), "written");
 });
 
-test("an import does not write large kept fields again, and still replaces all others", () => {
+test("an import does not write large kept fields again, and still replaces all others", async () => {
   const hidden = { "o/hidden": { a: "x".repeat(1_100_000) } };
   const stateOf = (entity: Entity): object => ({ ...imageOf(entity), hybridTime: 0 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, steps, (one, other) => {
       const [old, source] = [asKept(play(one).replicas[0]!), play(other).replicas[0]!];
       const target = Entity.create(name);

@@ -4,9 +4,8 @@
  * `CI_REQUIRE=chromium` turns the skip into a failure.
  */
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { findPostgres } from "../../bench/peers/installed.ts";
-import { processorCount } from "../../src/platform/node/processors.ts";
 import { chromiumPath } from "./chromium-path.ts";
 import { whyNoHistory } from "./last-release.ts";
 
@@ -16,7 +15,6 @@ export type Need =
   | "curl"
   | "deno"
   | "history"
-  | "http2-fetch"
   | "loopbacks"
   | "minio"
   | "nats-server"
@@ -58,14 +56,10 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   curl: () => spawnSync("curl", ["--version"]).error?.message,
   deno: () => spawnSync("deno", ["--version"]).error?.message,
   history: whyNoHistory,
-  "http2-fetch": () => {
-    const [major = 0, minor = 0] = (process.versions["undici"] ?? "").split(".").map(Number);
-    return major * 1_000 + minor >= 8_002 ? undefined : "fetch is older than undici 8.2";
-  },
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
   pidns: () => problemOf(spawnSync("unshare", ["--pid", "--fork", "true"], { encoding: "utf8" })),
   postgres: () => (findPostgres() === undefined ? "its server is not installed" : undefined),
-  processors: () => (processorCount() < 2 ? "this machine has only one" : undefined),
+  processors: () => (availableParallelism() < 2 ? "this machine has only one" : undefined),
   systemd: () => spawnSync("systemd-analyze", ["--version"]).error?.message,
   tmpfs: () =>
     problemOf(

@@ -167,7 +167,7 @@ export class TcpProxy {
       timer: undefined,
     };
     this.#lanes.add(lane);
-    from.on("data", (data) => {
+    from.on("data", (data: Buffer) => {
       this.#enqueue(lane, data);
     });
     from.on("end", () => {

@@ -43,15 +43,15 @@ test("a Node older than package.json allows is told in one line what to do, a ne
     engines: { node: string };
   };
   const oldestNode = manifest.engines.node.replace(">=", "");
-  for (const version of ["0.12.18", "12.22.12", "18.20.4", "20.9.0", "20.18.3"]) {
+  for (const version of ["0.12.18", "12.22.12", "20.19.0", "25.9.0"]) {
     const problem = nodeVersionProblem(version) ?? "";
     assert.match(
       problem,
-      new RegExp(`needs Node.js ${oldestNode}.0 or newer and this is ${version}`),
+      new RegExp(`needs Node.js ${oldestNode}.0.0 or newer and this is ${version}`),
     );
     assert.doesNotMatch(problem, /\n/);
   }
-  for (const version of ["20.19.0", "20.20.2", "22.0.0", "24.1.0", "100.0.0"]) {
+  for (const version of ["26.0.0", "26.15.1", "100.0.0"]) {
     assert.equal(nodeVersionProblem(version), undefined);
   }
 });

@@ -38,7 +38,7 @@ const tests: Readonly<Record<string, string>> = {
   untracked: `import { executionAsyncResource } from "node:async_hooks";
     test("awaits", async () => { await 0; assert.ok(!(executionAsyncResource() instanceof Promise)); });`,
   sleepy: 'test("waits", () => new Promise((resolve) => setTimeout(resolve, 3_000)));',
-  drawing: `import fc from "fast-check";
+  drawing: `import * as fc from "fast-check";
     test("draws", () => console.log("drawn", fc.sample(fc.integer(), 5).join()));`,
   skipping: 'test("paints", { skip: "needs chromium: none here" }, () => assert.fail());',
   "cli/fine.system": good,

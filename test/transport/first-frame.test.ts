@@ -75,7 +75,7 @@ async function stranger(): Promise<Stranger> {
   });
   socket.write(upgrade);
   await next(socket);
-  socket.on("data", (data) => parts.push(data));
+  socket.on("data", (data: Buffer) => parts.push(data));
   return { socket, heard };
 }
 

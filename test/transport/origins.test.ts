@@ -1,7 +1,7 @@
 /** Which origins the entries of `allowedOrigins` stand for, and which pages count as a node's own. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { AllowedOrigins, isOwnPage, isTrustedPage } from "../../src/transport/origins.ts";
 
 const entries: readonly (readonly [string, readonly string[], readonly string[]])[] = [
@@ -42,10 +42,10 @@ test("entries that would allow everybody, or nobody, are reported and allow nobo
   }
 });
 
-test("no entry makes the list throw, or allows a host that it does not name", () => {
+test("no entry makes the list throw, or allows a host that it does not name", async () => {
   const text = fc.string({ unit: fc.constantFrom(...Array.from("ab*.:/[](|)\\+?$1-@%")) });
   const scheme = fc.constantFrom("https", "app");
-  fc.assert(
+  await fc.assert(
     fc.property(scheme, text, (name, rest) => {
       assert.equal(new AllowedOrigins([`${name}://${rest}`]).has("https://evil.test"), false);
       assert.equal(isOwnPage({ origin: "https://evil.test", host: rest, forwarded: rest }), false);

@@ -1,5 +1,5 @@
 /** Arbitrary messages of every type, within what the wire accepts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { transactionOf } from "../../src/wire/transaction.ts";
 import type { Acks, OwnReadFrom, WhenSplit } from "../../src/model/acks.ts";
 import { errorCodes } from "../../src/model/error.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
 import type { Value } from "../../src/model/value.ts";
 import { applyDifference, differenceOf } from "../../src/wire/difference.ts";
@@ -62,8 +62,8 @@ const pairs = fc.oneof(
   value.chain((base) => fc.tuple(fc.constant(base), edited(base))),
 );
 
-test("applying the difference of two values to the first gives the second", () => {
-  fc.assert(
+test("applying the difference of two values to the first gives the second", async () => {
+  await fc.assert(
     fc.property(pairs, ([base, next]) => {
       const difference = differenceOf(base, next);
       if (difference === undefined) assert.deepStrictEqual(base, next);
@@ -73,16 +73,16 @@ test("applying the difference of two values to the first gives the second", () =
   );
 });
 
-test("equal values have no difference", () => {
-  fc.assert(
+test("equal values have no difference", async () => {
+  await fc.assert(
     fc.property(value, (base) => {
       assert.equal(differenceOf(base, structuredClone(base)), undefined);
     }),
   );
 });
 
-test("neither the base nor the next value is changed", () => {
-  fc.assert(
+test("neither the base nor the next value is changed", async () => {
+  await fc.assert(
     fc.property(pairs, ([base, next]) => {
       const before = structuredClone([base, next]);
       const difference = differenceOf(base, next);
@@ -114,8 +114,8 @@ function assertShared(base: Value | undefined, next: Value | undefined, path: st
   }
 }
 
-test("parts that did not change are the very same objects", () => {
-  fc.assert(
+test("parts that did not change are the very same objects", async () => {
+  await fc.assert(
     fc.property(pairs, ([base, next]) => {
       const difference = differenceOf(base, structuredClone(next));
       if (difference !== undefined) assertShared(base, applyDifference(base, difference), "value");

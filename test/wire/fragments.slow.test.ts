@@ -1,7 +1,7 @@
 /** Messages between nodes that are larger than a frame. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { defineFunction } from "../../src/definition/define-function.ts";
 import { limits } from "../../src/model/limits.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
@@ -11,13 +11,13 @@ import { callMessage, Link } from "./link.ts";
 const callOf = (length: number) =>
   callMessage({ input: new Uint8Array(Buffer.alloc(length, "fragments")) });
 
-test("a call larger than a frame arrives whole, and in order", () => {
+test("a call larger than a frame arrives whole, and in order", async () => {
   const lengths = fc.integer({ min: -64, max: 8 }).map((by) => limits.nodeFrameBytesMax + by);
   const arrives = fc.property(lengths, (length) => {
     const messages = [callOf(1), callOf(length), callOf(2)];
     assert.deepEqual(new Link().pass(messages), messages);
   });
-  fc.assert(arrives, { numRuns: 8 });
+  await fc.assert(arrives, { numRuns: 8 });
 });
 
 test("fragments are neither sent to nor taken from clients", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { closeCodes, type CloseAdvice } from "../../src/wire/close-codes.ts";
 import { messageCodes } from "../../src/wire/message-codes.ts";
 import type { OwnReadFrom } from "../../src/model/acks.ts";
@@ -29,8 +29,8 @@ test("every message has a number of its own", () => {
 });
 
 for (const type of messageTypes) {
-  test(`${type} comes out as it went in`, () => {
-    fc.assert(
+  test(`${type} comes out as it went in`, async () => {
+    await fc.assert(
       fc.property(fc.array(anyMessageOf(type), { minLength: 1, maxLength: 3 }), (messages) => {
         for (const message of messages) {
           const link = new Link(type === "hello" || type === "welcome" ? "greeting" : "data");
@@ -58,8 +58,8 @@ test("every release can read a hello and a refusal", () => {
   assert.deepEqual(new Link("greeting").receive(range).messages, [{ ...hello, protocol: 15 }]);
 });
 
-test("a stream of messages comes out in order, frame by frame", () => {
-  fc.assert(
+test("a stream of messages comes out in order, frame by frame", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(anyMessage, { maxLength: 6 }), { maxLength: 6 }), (batches) => {
       const link = new Link();
       for (const batch of batches) assert.deepEqual(link.pass(batch), batch);
@@ -68,8 +68,8 @@ test("a stream of messages comes out in order, frame by frame", () => {
   );
 });
 
-test("a frame that ends anywhere early is malformed, never a throw", () => {
-  fc.assert(
+test("a frame that ends anywhere early is malformed, never a throw", async () => {
+  await fc.assert(
     fc.property(fc.array(anyMessage, { minLength: 1, maxLength: 3 }), (messages) => {
       const frame = new Link().frames(messages)[0]!;
       for (let end = 0; end < frame.length; end += 1 + (end >> 7)) {
@@ -84,9 +84,9 @@ test("a frame that ends anywhere early is malformed, never a throw", () => {
   );
 });
 
-test("random bytes are messages or a reason to close, never a throw", () => {
+test("random bytes are messages or a reason to close, never a throw", async () => {
   const frame = fc.tuple(fc.constantFrom(0, 1, 2), fc.uint8Array({ maxLength: 200 }));
-  fc.assert(
+  await fc.assert(
     fc.property(frame, ([version, bytes]) => {
       checkAdvice(new Link().receive(Uint8Array.of(version, ...bytes)).advice);
       checkAdvice(new Link("greeting").receive(Uint8Array.of(version, ...bytes)).advice);
@@ -95,9 +95,9 @@ test("random bytes are messages or a reason to close, never a throw", () => {
   );
 });
 
-test("a random payload of any message is that message or a reason to close", () => {
+test("a random payload of any message is that message or a reason to close", async () => {
   const payload = fc.uint8Array({ maxLength: 120 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...messageTypes), payload, (type, bytes) => {
       const frame = Uint8Array.of(1, messageCodes[type], bytes.length, ...bytes);
       const greets = type === "hello" || type === "welcome";
@@ -109,9 +109,9 @@ test("a random payload of any message is that message or a reason to close", () 
   );
 });
 
-test("a damaged frame is messages or a reason to close, never a throw", () => {
+test("a damaged frame is messages or a reason to close, never a throw", async () => {
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(anyMessage, { minLength: 1, maxLength: 3 }),
       damage,

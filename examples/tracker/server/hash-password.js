@@ -1,4 +1,4 @@
-/** Runs in a worker thread, where Node.js 20 can load only JavaScript. */
+/** Runs in a worker thread. */
 import { scryptSync } from "node:crypto";
 
 /** One of the settings that OWASP recommends. A hash takes 32 MiB. */

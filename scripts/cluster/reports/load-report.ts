@@ -2,7 +2,7 @@
  * What a node process costs its machine, as plain data: how late its event loop runs, and its memory.
  * Each report covers the time since the last one, or since `start`.
  */
-import { monitorEventLoopDelay, type IntervalHistogram } from "node:perf_hooks";
+import { monitorEventLoopDelay, type ELDHistogram } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
 import { liveBytes } from "./live-bytes.ts";
 
@@ -23,7 +23,7 @@ const resolutionMs = 10;
 const nanosecondsPerMs = 1e6;
 
 export class LoadMeter {
-  #histogram: IntervalHistogram | undefined;
+  #histogram: ELDHistogram | undefined;
   #cpu = process.cpuUsage();
 
   /** Resolves once the event loop is monitored: a block before the first tick would be missed. */
@@ -54,7 +54,7 @@ export class LoadMeter {
   }
 }
 
-function startMonitor(): IntervalHistogram {
+function startMonitor(): ELDHistogram {
   const histogram = monitorEventLoopDelay({ resolution: resolutionMs });
   histogram.enable();
   return histogram;

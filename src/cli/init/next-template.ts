@@ -5,7 +5,7 @@ import type { Template } from "./template.ts";
 /** Next.js rewrites a `tsconfig.json` that lacks any of the settings that it expects. */
 const typescriptFile = `{
   "compilerOptions": {
-    "target": "ES2023",
+    "target": "ES2025",
     "lib": ["DOM", "ESNext"],
     "types": ["node"],
     "module": "Preserve",

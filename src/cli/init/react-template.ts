@@ -12,7 +12,7 @@ export function reactTemplate(): Template {
     },
     dependencies: ["react", "react-dom", "zod"],
     tools: ["@types/react", "@types/react-dom", "@vitejs/plugin-react", "vite"],
-    versions: { "@vitejs/plugin-react": "^5.2.0" },
+    versions: { "@vitejs/plugin-react": "^6.4.0" },
     files: { ...exampleFiles("tracker"), "tsconfig.json": typescriptFileWithPage() },
     command: "npm run dev",
   };

@@ -54,8 +54,8 @@ await client.close();
 export const typescriptFile = `{
   "compilerOptions": {
     "module": "NodeNext",
-    "target": "ES2023",
-    "lib": ["ES2023", "ESNext.Disposable"],
+    "target": "ES2025",
+    "lib": ["ES2025", "ESNext.Disposable"],
     "types": ["node"],
     "strict": true,
     "skipLibCheck": true,

@@ -1,5 +1,5 @@
 /** `latticework start functions.js --scale 1..8`: keeps as many nodes on this machine as its load needs. */
-import { processorCount } from "../../platform/node/processors.ts";
+import { availableParallelism } from "node:os";
 import { counted } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { announce } from "../start/announce.ts";
@@ -17,7 +17,7 @@ export function runScaled(
   signal: AbortSignal,
 ): Promise<ExitCode> {
   const flags = options as unknown as ScaleFlags;
-  const processors = processorCount();
+  const processors = availableParallelism();
   const plan = new ScalePlan(flags, processors);
   const scaler = new Scaler(plan.rules);
   const say = (event: string, node: number, text: string): void =>

@@ -93,7 +93,7 @@ export async function openBackup(from: string, show: (share: number) => void): P
  * Saves a streamed backup to a temporary file, so that it can be verified before it is restored.
  */
 async function unpacked(
-  source: readonly (NodeJS.ReadableStream | NodeJS.ReadWriteStream)[],
+  source: readonly [NodeJS.ReadableStream, ...NodeJS.ReadWriteStream[]],
   show: (share: number) => void,
 ): Promise<Backup> {
   const folder = await mkdtemp(path.join(tmpdir(), "latticework-"));

@@ -6,6 +6,7 @@
  * Runs queue here and not in the underlying pool, which starts no new thread for its queue when one
  * is terminated.
  */
+import { availableParallelism } from "node:os";
 import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import type { Piscina } from "piscina";
@@ -13,7 +14,6 @@ import { borrowerData, lendEsbuild } from "../../loader/shared-esbuild.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Compute, ComputeRun } from "../../platform/compute.ts";
 import type { Logger } from "../../platform/platform.ts";
-import { processorCount } from "../../platform/node/processors.ts";
 import { requireFrom } from "../../platform/node/require-from.ts";
 import { resultOf, type ModuleEnd } from "./module-end.ts";
 import type { ModuleRun } from "./run-module.ts";
@@ -40,7 +40,7 @@ export class ThreadPool implements Compute {
   readonly #waiting = new Set<() => void>();
   #isClosed = false;
 
-  constructor({ logger, threads = Math.max(1, processorCount() - 1) }: ThreadPoolOptions) {
+  constructor({ logger, threads = Math.max(1, availableParallelism() - 1) }: ThreadPoolOptions) {
     this.#logger = logger;
     this.#threads = threads;
   }

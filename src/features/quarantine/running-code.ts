@@ -1,8 +1,7 @@
 /**
  * Tracks which user code is executing. Up to its first `await`, that is the code that was started
- * last. After that, tracking needs `AsyncLocalStorage`, which before Node.js 24 slows down every
- * promise in the process. It is therefore used only for code that is known to be asynchronous, and
- * switched off again while none runs.
+ * last. After that, tracking needs `AsyncLocalStorage`. It is used only for code that is known to be
+ * asynchronous. While none runs, tracking is switched off, and the leak detector rests.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { unwrapped } from "../../definition/handler.ts";

@@ -12,12 +12,8 @@ interface Retry {
   readonly to: number;
 }
 
-/**
- * The retry whose body is executing. Before Node.js 24 an enabled storage slows down every promise
- * of the process, so it is enabled only during retries that may repeat a name.
- */
+/** The retry whose body is executing. */
 const currentRetry = new AsyncLocalStorage<Retry>();
-let retryCount = 0;
 
 export class StepNames {
   readonly #uses = new Map<string, { index: number; outcome: Promise<Outcome> }>();
@@ -42,11 +38,7 @@ export class StepNames {
     const to = this.#useCount;
     const from = this.#firstAttempts.get(step) ?? to;
     this.#firstAttempts.set(step, from);
-    if (from === to) return body();
-    retryCount += 1;
-    return currentRetry.run({ names: this, from, to }, body).finally(() => {
-      if (--retryCount === 0) currentRetry.disable();
-    });
+    return from === to ? body() : currentRetry.run({ names: this, from, to }, body);
   }
 
   #isOfEarlierAttempt(index: number): boolean {

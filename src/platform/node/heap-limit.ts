@@ -11,15 +11,14 @@ const mebibyte = 1024 * 1024;
 const youngSpaceCount = 3;
 /** By default, V8 makes a semi-space no larger than this fraction of the old generation. */
 const semiSpaceShareMax = 1 / 16;
-/** An old generation of this size hardly notices a young one of 192 MiB. */
-const roomyBytes = 2048 * mebibyte;
+/** The largest semi-space that V8 chooses by itself. */
+const semiSpaceDefaultMax = 64 * mebibyte;
 
 export interface HeapSettings {
   /** V8's limit for the whole heap (`heap_size_limit`), in bytes. */
   readonly heapMax: number;
   /** The flags from `NODE_OPTIONS` and the command line. Later flags override earlier ones. */
   readonly flags: string;
-  readonly nodeVersion: number;
   /** The total memory of the container or machine, in bytes. */
   readonly memory: number;
 }
@@ -29,32 +28,19 @@ export function ownOldSpaceMax(): number {
   return oldSpaceMax(ownSettings());
 }
 
-/**
- * Returns the flags of Node.js that give a node in a child process a larger young generation, where
- * the heap is large and the user has set none. A running process cannot change its own.
- */
-export function youngGenerationFlags(settings = ownSettings()): string[] {
-  const { flags, nodeVersion, memory } = settings;
-  const isSmall = nodeVersion < 23 && !/semi[-_]space[-_]size/.test(flags);
-  const hasRoom = oldSpaceMax(settings) >= roomyBytes && memory >= 2 * roomyBytes;
-  return isSmall && hasRoom ? ["--max-semi-space-size=64"] : [];
-}
-
 function ownSettings(): HeapSettings {
   const { maxOldGenerationSizeMb: ofWorker = 0 } = resourceLimits;
   const flags = [`--max-old-space-size=${ofWorker}`, process.env["NODE_OPTIONS"] ?? ""];
   return {
     heapMax: getHeapStatistics().heap_size_limit,
     flags: [...flags, ...process.execArgv].join(" "),
-    nodeVersion: Number.parseInt(process.versions.node),
     memory: Math.min(containerBytesMax(), totalmem()),
   };
 }
 
 /** The old generation's limit in bytes: exact if a flag sets it, otherwise a low estimate. */
-export function oldSpaceMax({ heapMax, flags, nodeVersion, memory }: HeapSettings): number {
+export function oldSpaceMax({ heapMax, flags, memory }: HeapSettings): number {
   const semiSpace = 2 ** Math.ceil(Math.log2(flagIn(flags, "max-semi-space-size"))) * mebibyte;
-  const semiSpaceDefaultMax = (nodeVersion < 23 ? 16 : 64) * mebibyte;
   const named =
     (flagIn(flags, "max-old-space-size-percentage") / 100) * memory ||
     flagIn(flags, "max-old-space-size") * mebibyte;

@@ -20,7 +20,7 @@ export interface MemoryUse {
 
 /**
  * If V8's young semi-space is at most this many bytes, no room is reserved in the old generation
- * for objects promoted from it. This is the default size in Node.js 20.
+ * for objects promoted from it.
  */
 const harmlessSemiSpace = 16 * 1024 * 1024;
 /**

@@ -69,7 +69,7 @@ function parse(cron: string): Cron | null {
 
 function zoneNamed(timeZone: string): Intl.DateTimeFormat {
   const wanted = 'timeZone must be the IANA name of a time zone, such as "Europe/Berlin"';
-  // Only newer versions of Node.js accept an offset, and any node may have to run the timer.
+  // An offset such as "+01:00" would ignore daylight saving time.
   if (!/^[a-z]/i.test(timeZone)) throw refusal(timeZone, wanted);
   try {
     return new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });

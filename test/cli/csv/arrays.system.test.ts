@@ -1,7 +1,7 @@
 /** Arrays as PostgreSQL prints them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { valueOf } from "../../../src/cli/state/tabular/cells.ts";
 import { postgresArrayIn } from "../../../src/cli/state/tabular/postgres-array.ts";
 import { readerOf, sample, user } from "./read-rows.ts";
@@ -52,10 +52,10 @@ function printed(item: Item): string {
   return needsQuotes ? `"${item.replaceAll(/["\\]/g, "\\$&")}"` : item;
 }
 
-test("any array of texts is read as it was printed, and no part of it is an array", () => {
+test("any array of texts is read as it was printed, and no part of it is an array", async () => {
   const unit = fc.constantFrom(...Array.from('{},"\\ \n\u00A0a1'), "NULL", "[1:2]=");
   const flat = fc.array(fc.option(fc.string({ unit, maxLength: 4 })), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(flat, fc.array(flat)), fc.nat(), (array, cut) => {
       const text = printed(array);
       assert.deepEqual(valueOf({ text, isQuoted: true }, "text[]", {}), array);

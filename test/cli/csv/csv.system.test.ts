@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt, defineFunction } from "latticework";
 import { startNode } from "latticework/node";
 import { csvOf } from "../../../src/cli/csv.ts";
@@ -112,10 +112,10 @@ test("a faulty header, row or quote is named", async () => {
   );
 });
 
-test("a number in any locale's notation is read as it was meant, or refused", () => {
+test("a number in any locale's notation is read as it was meant, or refused", async () => {
   const locales = fc.constantFrom("en-US", "de-DE", "de-CH", "fr-FR", "sv-SE");
   const numbers = fc.tuple(fc.integer(), fc.nat(7)).map(([digits, scale]) => digits / 10 ** scale);
-  fc.assert(
+  await fc.assert(
     fc.property(numbers, locales, (number, locale) => {
       const cell = {
         text: number.toLocaleString(locale, { maximumFractionDigits: 7 }),

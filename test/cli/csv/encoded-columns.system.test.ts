@@ -1,7 +1,7 @@
 /** Columns whose texts stand for other values: PostgreSQL's `bytea`, and JSON that is kept as text. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt, defineFunction } from "latticework";
 import { startNode } from "latticework/node";
 import { runCli } from "../cli-process.ts";
@@ -71,7 +71,7 @@ async function readJson(name: string, value: unknown, ...column: string[]) {
 
 test("any bytes are read as PostgreSQL prints them, and as an export does", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array(), async (some) => {
+    fc.property(fc.uint8Array(), async (some) => {
       const b = { $bytes: Buffer.from(some).toString("base64") };
       const hex = `\\x${Buffer.from(some).toString("hex")}`;
       for (const text of [hex, JSON.stringify(b)])

@@ -1,7 +1,7 @@
 /** Rows that are objects in JSON. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { partsOf } from "../../../src/cli/state/tabular/json-text.ts";
 import { readerOf, user } from "./read-rows.ts";
 
@@ -22,7 +22,7 @@ const copied = (line: string): string =>
 test("rows are read as they were meant, or ask how their backslashes were written", async () => {
   const rows = fc.array(values, { minLength: 1, maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(rows, fc.boolean(), fc.boolean(), async (xs, isCopy, isIndented) => {
+    fc.property(rows, fc.boolean(), fc.boolean(), async (xs, isCopy, isIndented) => {
       const lines = xs.map(
         (x, id) => `{"id":${id},"x":${JSON.stringify(x, null, isIndented ? "\t" : "")}}`,
       );
@@ -85,8 +85,8 @@ test("a bad row is named, and takes no good row with it in silence", async () =>
   assert.match(late[1] as string, /no column 'n'/);
 });
 
-test("the parts of any array or object are the JSON of its items", () => {
-  fc.assert(
+test("the parts of any array or object are the JSON of its items", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(values, fc.jsonValue({ maxDepth: 2 }))), (items) => {
       const parts = items.map((item) => JSON.stringify(item));
       assert.deepEqual(partsOf(`[ ${parts.join(" , ")} ]`), parts);

@@ -1,7 +1,7 @@
 /** What `find --csv` prints comes back from a spreadsheet unchanged, or is refused. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { csvOf, unescaped } from "../../../src/cli/csv.ts";
 import { products } from "./products.ts";
 import { readerOf, sample, user } from "./read-rows.ts";
@@ -22,9 +22,9 @@ test("an export that LibreOffice has saved is refused, and imports whole once ap
   }
 });
 
-test("escaping any text can be undone, and leaves no formula where a cell could begin", () => {
+test("escaping any text can be undone, and leaves no formula where a cell could begin", async () => {
   const unit = fc.constantFrom(...Array.from(";\t\r\n '\"=+@-a1"), "mar", "true");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (text) => {
       const quoted = csvOf(["a"], [{ a: text }]).slice("a\r\n".length, -1);
       const cell = quoted.slice(1, -1).replaceAll('""', '"');

@@ -92,7 +92,7 @@ const treatments: Record<string, readonly [Treatment, outcome: string]> = {
 for (const [name, [treat, outcome]] of Object.entries(treatments)) {
   test(
     `a stateless handler runs once if an HTTP/2 proxy ${name}`,
-    requires("http2-fetch", "openssl"),
+    requires("openssl"),
     async (t) => {
       let runCount = 0;
       const functions = { mail: defineFunction({ handlers: { send: () => ++runCount } }) };
@@ -151,12 +151,7 @@ async function startProxy(address: string, treated: Treatment[]) {
 
 /** Makes this process trust an authority, until the returned function is called. */
 function trust(authority: string): () => void {
-  // The types are those of Node.js 20, which lacks these functions.
-  const store = tls as unknown as {
-    getCACertificates(): string[];
-    setDefaultCACertificates(certificates: string[]): void;
-  };
-  const before = store.getCACertificates();
-  store.setDefaultCACertificates([...before, authority]);
-  return () => store.setDefaultCACertificates(before);
+  const before = tls.getCACertificates();
+  tls.setDefaultCACertificates([...before, authority]);
+  return () => tls.setDefaultCACertificates(before);
 }

@@ -1,7 +1,7 @@
 /** Tables in exports, imports, backups and restores. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { UnfinishedKeys } from "../../../src/cli/state/unfinished-keys.ts";
 import { searcherOf } from "../../../src/client/searcher.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
@@ -321,10 +321,10 @@ test("shuffled rows are sorted, the last of each key wins, and too many are refu
   await assert.rejects(tablesOf(rowsOf(128).map(([key]) => [key, text])), { code: "too_large" });
 });
 
-test("the slices of a long field hold what JSON.parse finds in it", () => {
+test("the slices of a long field hold what JSON.parse finds in it", async () => {
   const items = fc.array(fc.jsonValue(), { minLength: 2 });
   const names = fc.oneof(fc.string(), fc.string({ unit: "grapheme" }));
-  fc.assert(
+  await fc.assert(
     fc.property(names, items, fc.nat(2), (name, list, indent) => {
       const fields = new LongFields(
         Buffer.from(JSON.stringify({ key: name, rows: { [name]: list } }, null, indent)),

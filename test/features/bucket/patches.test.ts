@@ -1,7 +1,7 @@
 /** The row log and its patches, under random histories of several writers. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { applyPatch, patchesOf } from "../../../src/features/bucket/format/patch.ts";
 import { RowLog } from "../../../src/features/bucket/saving/row-log.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
@@ -17,11 +17,11 @@ useTinyPages();
 
 const newCopy = () => new Copy<Entity>(Entity, "genesis", { number: 1, process: "a" }, "a");
 
-test("patches lead from any earlier state of an entity to any later one", (t) => {
+test("patches lead from any earlier state of an entity to any later one", async (t) => {
   lowerLimits(t, recentLimits, { tableBytesMin: 1 });
   let patchedCount = 0;
   const withTables = steps.filter((script) => script[0]!.changes.some(({ what }) => what >= 26));
-  fc.assert(
+  await fc.assert(
     fc.property(withTables, fc.nat(), (script, order) => {
       const copy = newCopy();
       const log = RowLog.of(copy.history);

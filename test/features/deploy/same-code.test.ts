@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transformSync } from "esbuild";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isSameCode } from "../../../src/features/deploy/impact/same-code.ts";
 
 const statements = [
@@ -17,14 +17,14 @@ const statements = [
   "s.a.set(s.b.value.replace(/\\s+/g, '-'))",
 ];
 
-test("a function is the same after bundling, and differs if a statement does", () => {
+test("a function is the same after bundling, and differs if a statement does", async () => {
   const bundled = statements.map((text) => {
     const { code } = transformSync(`({ migrate(s) {\n${text}\n} })`, { keepNames: true });
     return code.slice(code.indexOf("migrate(s) {") + 12, code.lastIndexOf("} })"));
   });
   const picks = fc.array(fc.nat(statements.length - 1), { maxLength: 3 });
   const textOf = (all: string[], picked: number[]) => picked.map((at) => all[at]).join("\n");
-  fc.assert(
+  await fc.assert(
     fc.property(picks, picks, (one, other) => {
       assert.ok(isSameCode(textOf(statements, one), textOf(bundled, one)));
       const isSame = isSameCode(textOf(statements, one), textOf(bundled, other));

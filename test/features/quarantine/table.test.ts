@@ -1,7 +1,7 @@
 /** Tables of the quarantine agree however news arrives, and read only what a node has written. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   causeOf as causeAt,
   encodeNews,
@@ -43,8 +43,8 @@ const anyNews = fc.record({
   ended: numbers.map((all) => all.map((number) => stall(number).id)),
 });
 
-test("news gives the same table in any order, and is news only once", () => {
-  fc.assert(
+test("news gives the same table in any order, and is news only once", async () => {
+  await fc.assert(
     fc.property(fc.array(anyNews), (all) => {
       const table = merged(all);
       assert.deepEqual(table.stalls, merged(all.toReversed()).stalls);
@@ -76,9 +76,9 @@ test("one key holds back its own operation, and a second key that of all", () =>
   assert.equal(causeOf(wide, { ...call, functionName: "cart" }), undefined);
 });
 
-test("news is read as it was written, and not with any field of another type", () => {
+test("news is read as it was written, and not with any field of another type", async () => {
   const field = fc.constantFrom(...(Object.keys(stall(0)) as (keyof StallRecord)[]));
-  fc.assert(
+  await fc.assert(
     fc.property(anyNews, field, fc.jsonValue(), (news, name, value) => {
       assert.deepEqual(parseNews(JSON.stringify(news)), { ...news });
       fc.pre(typeof value !== typeof stall(0)[name]);

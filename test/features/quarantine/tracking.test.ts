@@ -1,4 +1,4 @@
-/** Tracking asynchronous code slows every promise of the process, so it is on only while needed. */
+/** The tracking of asynchronous code is on only while it is needed. */
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { test } from "node:test";

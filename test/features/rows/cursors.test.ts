@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crdt, defineFunction, type RowKey, type RowRange } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { spanOf } from "../../../src/model/cursor-span.ts";
@@ -26,7 +26,7 @@ test("cursors lead through a range, and a span repeats its page", async () => {
   const item = fc.oneof(fc.integer(), fc.string({ unit: "grapheme", maxLength: 4 }));
   const rowKeys = fc.array(fc.oneof(item, fc.array(item, { maxLength: 3 })));
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       rowKeys,
       fc.boolean(),
       fc.integer({ min: 1, max: 3 }),

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "csv-parse/sync";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fold } from "../../../src/features/search/query/folding.ts";
 import { IndexTable } from "../../../src/features/search/query/index-table.ts";
 import { SearchInterests } from "../../../src/features/search/query/interests.ts";
@@ -161,29 +161,29 @@ test("every version of Node.js folds every character in the same way", () => {
   assert.equal(fold("\u{1e030}\ua7cb"), "\u{1e030}\ua7cb");
 });
 
-test("any text is found at each step of typing it, and in either normal form", () => {
+test("any text is found at each step of typing it, and in either normal form", async () => {
   const known = fc.constantFrom(...new Set(examples.flatMap(([text]) => Array.from(text))));
   const any = fc.nat(0x1ffff).map((code) => String.fromCodePoint(code));
   const character = fc.oneof(known, any, fc.constantFrom(" ", "-", "a", "1"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(character, { maxLength: 24, size: "max" }), (characters) => {
       const text = characters.join("");
       return Array.from(text).every((_, at, all) => finds(all.slice(0, at + 1).join(""), text));
     }),
     { numRuns: 300 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: known }), (text) => {
       assert.deepEqual(wordsOf(text.toUpperCase().normalize("NFD")), wordsOf(text));
     }),
   );
 });
 
-test("two texts that differ only in their punctuation find each other", () => {
+test("two texts that differ only in their punctuation find each other", async () => {
   const mark = fc.constantFrom("", "", "-", "'", "/", "—", "_", "’-", "&");
   const part = fc.stringMatching(/^(?:[a-c]{1,3}|\d{3}|[a-c]\d[a-c])$/);
   const parts = fc.array(fc.tuple(part, mark, mark), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, (all) => {
       const written = (side: 1 | 2): string => all.map((each) => each[0] + each[side]).join("");
       assert.ok(finds(`${written(1)} end`, `see/${written(2)}/the end`));
@@ -192,11 +192,11 @@ test("two texts that differ only in their punctuation find each other", () => {
   );
 });
 
-test("a word such as ab-12 is found in any text, typed without its punctuation or with its parts reversed", () => {
+test("a word such as ab-12 is found in any text, typed without its punctuation or with its parts reversed", async () => {
   const part = fc.stringMatching(/^[ab12]{1,4}$/);
   const gap = fc.constantFrom(" ", "-", "-", ".", ",", "/", ":", "'", "--", ") ");
   const texts = fc.array(fc.tuple(part, gap), { minLength: 1, maxLength: 40, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (pieces) => {
       const text = pieces.flat().join("");
       const row = rowOf(text);

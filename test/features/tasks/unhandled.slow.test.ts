@@ -130,7 +130,7 @@ const handled: Record<string, Work> = {
 describe("a task", () => {
   // The process outlives unhandled rejections, as with `latticework start`. The tasks of other test
   // files may still be watching for them.
-  let listeners: NodeJS.UnhandledRejectionListener[] = [];
+  let listeners: ((reason: unknown, promise: Promise<unknown>) => void)[] = [];
   before(() => {
     listeners = process
       .listeners("unhandledRejection")

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Value } from "../../../src/model/value.ts";
 import { applyDifference } from "../../../src/wire/difference.ts";
 import {
@@ -483,7 +483,7 @@ test("watches beyond the bound of a link are refused and leave nothing behind", 
   assert.deepEqual(watchers.subscribe(request(2, 1)), []);
 });
 
-test("whatever happens, every watcher holds the newest state once links have drained", () => {
+test("whatever happens, every watcher holds the newest state once links have drained", async () => {
   const links = [1, 2, 3];
   const step = fc.oneof(
     fc.record({ do: fc.constant("set" as const), key: fc.constantFrom("a", "b"), n: fc.nat(5) }),
@@ -499,7 +499,7 @@ test("whatever happens, every watcher holds the newest state once links have dra
       wait: fc.constantFrom(0, textIntervalMs),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const { watchers, set } = node();
       const views = new Views();

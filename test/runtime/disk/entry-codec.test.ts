@@ -1,7 +1,7 @@
 /** What a partition's journal writes comes back from the bytes, and makes the same copy. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeEntries, encodeEntry } from "../../../src/runtime/disk/entry-codec.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import type { JournalEntry } from "../../../src/replication/copy/journal.ts";
@@ -24,8 +24,8 @@ const event = fc.oneof(
   fc.constant({ type: "image" } as const),
 );
 
-test("the replay of a journal is the copy that wrote it, whatever had happened", () => {
-  fc.assert(
+test("the replay of a journal is the copy that wrote it, whatever had happened", async () => {
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const bytes: Uint8Array[] = [];
       const write = (entry: JournalEntry): void => {

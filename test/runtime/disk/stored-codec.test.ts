@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MalformedBytes } from "../../../src/codec/malformed.ts";
 import { blankSummary } from "../../../src/model/entity-summary.ts";
 import { decodeStored, encodeStored } from "../../../src/runtime/disk/stored-codec.ts";
@@ -19,8 +19,8 @@ const anyEntity = fc.record({
 
 const join = (chunks: readonly Uint8Array[]) => new Uint8Array(Buffer.concat(chunks));
 
-test("the writer and the reader of a record agree on each entity and its place", () => {
-  fc.assert(
+test("the writer and the reader of a record agree on each entity and its place", async () => {
+  await fc.assert(
     fc.property(anyHead, fc.array(anyEntity), fc.nat(), (head, given, address) => {
       const { bytes, placements } = encodeStored(head, given);
       const record = join(bytes);
@@ -35,8 +35,8 @@ test("the writer and the reader of a record agree on each entity and its place",
   );
 });
 
-test("a record that ends within an entity is malformed", () => {
-  fc.assert(
+test("a record that ends within an entity is malformed", async () => {
+  await fc.assert(
     fc.property(anyEntity, fc.nat(), (entity, cut) => {
       const record = join(encodeStored({ type: "stored" }, [entity]).bytes);
       const rest = record.subarray(0, 2 + (cut % (record.length - 2)));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { FunctionStats } from "../../../src/node/stats.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
 import { leastUsed } from "../../../src/runtime/metering/least-used.ts";
@@ -153,14 +153,14 @@ function keysOf(stats: FunctionStats | undefined): unknown {
   return stats?.top?.map(({ key }) => key);
 }
 
-test("no sum of a function changes by folding, whatever is called in whatever order", () => {
+test("no sum of a function changes by folding, whatever is called in whatever order", async () => {
   const use = fc.record({
     fn: fc.constantFrom("f", "g", "h"),
     key: fc.nat(30),
     ms: fc.nat(5),
     isFailure: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(use, { maxLength: 200 }), fc.integer({ min: 1, max: 12 }), (uses, max) => {
       const m = metering(max);
       const kept = new Map<string, EntityAddress>();
@@ -230,13 +230,13 @@ test("the size of the state is asked for when it is told, key by key", () => {
   assert.deepEqual(told(), [77, [70, 7], 0], "that of a key that is not told apart is not known");
 });
 
-test("the least used are picked in one pass, as many as are wanted", () => {
+test("the least used are picked in one pass, as many as are wanted", async () => {
   const pick = (uses: readonly number[], wanted: number): readonly number[] =>
     leastUsed(uses.length, wanted, (item) => uses[item]!);
   assert.deepEqual(pick([5, 1, 3, 2, 4], 3), [1, 2, 3]);
   assert.deepEqual(pick([7, 7, 7, 7], 2), [0, 1]);
   assert.deepEqual(pick([0, 1e-9, 1e9, 0], 3), [0, 1, 3]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(1e6), { minLength: 1 }), fc.nat(), (uses, draw) => {
       const wanted = 1 + (draw % uses.length);
       const picked = new Set(pick(uses, wanted));

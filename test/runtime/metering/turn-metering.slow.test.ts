@@ -1,7 +1,7 @@
 /** What turns are charged with. Virtual time stands still while a handler runs, unless it moves it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { handler } from "../../../src/definition/handler.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
@@ -316,14 +316,14 @@ test("what the system does between the calls of a frame is charged to nobody", (
   assert.deepEqual(ticksOf("a", "b"), [10, 10]);
 });
 
-test("whatever comes together, all of its time is charged, and none twice", () => {
+test("whatever comes together, all of its time is charged, and none twice", async () => {
   const call = fc.record({
     operation: fc.constantFrom("work", "look", "list", "half", "after", "nested"),
     key: fc.nat(3),
     ms: fc.oneof(fc.constantFrom(0, tick, 10 * tick), fc.nat(50)),
   });
   const frames = fc.array(fc.array(call, { maxLength: 20 }), { maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(frames, fc.subarray(["work", "look", "list", "after"]), (drawn, quick) => {
       const s = beginQuick(...quick);
       let wantedMs = 0;

@@ -1,7 +1,7 @@
 /** Sent calls arrive in order, are tried until answered, and leave the outbox once. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { outboxCaller, outboxSender } from "../../../src/runtime/outbox/outbox-caller.ts";
 import {
   deliveriesMax,
@@ -350,41 +350,36 @@ test("no more than so many calls are under way at once", (t) => {
 test("whatever fails, every call takes effect in order per target and leaves the outbox", async (t) => {
   const keys = fc.array(fc.constantFrom("a", "b", "c"), { minLength: 1, maxLength: 20 });
   await fc.assert(
-    fc.asyncProperty(
-      keys,
-      fc.array(fc.nat(3), { minLength: 1 }),
-      fc.nat(),
-      async (sent, luck, seed) => {
-        const s = new Stage(t, { seed });
-        let outbox = sent.map((key, number) => entry(number, key));
-        const arrived = new Map<string, number>();
-        s.update(partition, sender, outbox);
-        for (let step = 0; s.delivery.depth > 0; step++) {
-          assert.ok(step < 2_000, "it goes on for ever");
-          const [attempt] = s.attempts;
-          // Luck turns in the end, or it would go on for ever.
-          const chance = luck[step] ?? 3;
-          if (attempt !== undefined) {
-            const [, key = "", number = ""] = attempt.address.split(" ");
-            // Arrives and is answered, arrives and the answer is lost, or does not arrive.
-            if (chance > 0) {
-              assert.ok((arrived.get(key) ?? -1) <= Number(number));
-              arrived.set(key, Number(number));
-            }
-            s.end(chance > 1 ? undefined : unavailable);
+    fc.property(keys, fc.array(fc.nat(3), { minLength: 1 }), fc.nat(), async (sent, luck, seed) => {
+      const s = new Stage(t, { seed });
+      let outbox = sent.map((key, number) => entry(number, key));
+      const arrived = new Map<string, number>();
+      s.update(partition, sender, outbox);
+      for (let step = 0; s.delivery.depth > 0; step++) {
+        assert.ok(step < 2_000, "it goes on for ever");
+        const [attempt] = s.attempts;
+        // Luck turns in the end, or it would go on for ever.
+        const chance = luck[step] ?? 3;
+        if (attempt !== undefined) {
+          const [, key = "", number = ""] = attempt.address.split(" ");
+          // Arrives and is answered, arrives and the answer is lost, or does not arrive.
+          if (chance > 0) {
+            assert.ok((arrived.get(key) ?? -1) <= Number(number));
+            arrived.set(key, Number(number));
           }
-          await s.time.run();
-          const confirm = s.confirms.shift();
-          if (confirm === undefined) continue;
-          if (chance > 0) outbox = outbox.filter(({ number }) => !confirm.ids.includes(number));
-          s.update(partition, sender, outbox);
-          confirm.done(chance > 0 ? true : undefined);
-          await s.time.run();
+          s.end(chance > 1 ? undefined : unavailable);
         }
-        for (const key of new Set(sent)) assert.equal(arrived.get(key), sent.lastIndexOf(key));
-        assert.equal(s.delivery.deliveredCount, sent.length);
-      },
-    ),
+        await s.time.run();
+        const confirm = s.confirms.shift();
+        if (confirm === undefined) continue;
+        if (chance > 0) outbox = outbox.filter(({ number }) => !confirm.ids.includes(number));
+        s.update(partition, sender, outbox);
+        confirm.done(chance > 0 ? true : undefined);
+        await s.time.run();
+      }
+      for (const key of new Set(sent)) assert.equal(arrived.get(key), sent.lastIndexOf(key));
+      assert.equal(s.delivery.deliveredCount, sent.length);
+    }),
     { numRuns: 50 },
   );
 });

@@ -1,7 +1,7 @@
 /** Copies of partitions that are larger than any message. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { concatBytes } from "../../../src/codec/concat-bytes.ts";
 import { chunksOf } from "../../../src/model/chunked.ts";
 import { bytesOf } from "../../../src/model/cold-image.ts";
@@ -46,9 +46,9 @@ function join(assembly: ImageAssembly, parts: readonly (LongMessage | ImagePiece
     });
 }
 
-test("an image that was cut comes out of its pieces as it was, whatever its parts", () => {
+test("an image that was cut comes out of its pieces as it was, whatever its parts", async () => {
   const sizes = fc.array(fc.nat(300), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, sizes, fc.integer({ min: 1, max: 1_000 }), (entities, log, pieceBytes) => {
       const message = snapshot(entities, log);
       const parts = [...cutImage(message, 1, pieceBytes)];

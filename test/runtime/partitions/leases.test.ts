@@ -41,7 +41,8 @@ async function open(t: TestContext, partitionCount = 1) {
   return { ...stage, old, others, ids, inside, cutOff };
 }
 
-const outcomeOf = (call: Promise<unknown>) => call.catch(({ code }: { code: string }) => code);
+const outcomeOf = (call: Promise<unknown>) =>
+  call.catch((error: unknown) => (error as { code: string }).code);
 
 test("a replaced primary answers no query and no search, unless they may be stale by choice", async (t) => {
   const { others, inside, cutOff, done } = await open(t);
@@ -109,8 +110,10 @@ test("steady queries cost two requests a second for each pair of nodes, and idle
   await done(Promise.resolve(client.total("apiKey", {})));
   assert.deepEqual([requests(), barriers()], [6, 0], "a search of an idle cluster");
   const keys = Array.from({ length: 40 }, (_, n) => `k${n}`);
-  for (const until = time.now + 4_900; time.now < until; await time.sleep(100))
+  for (const until = time.now + 4_900; time.now < until;) {
     await done(Promise.all(keys.map((key) => client.get("apiKey", key).isValid())));
+    await time.sleep(100);
+  }
   const busyCount = requests();
   assert.ok(
     busyCount <= 6 * 10 && barriers() === 0,

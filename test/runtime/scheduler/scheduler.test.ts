@@ -6,7 +6,7 @@ import { DueQueue, notQueued } from "../../../src/runtime/scheduler/due-queue.ts
 import { PacedScan } from "../../../src/runtime/scheduler/paced-scan.ts";
 import { newJob, Scheduler } from "../../../src/runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../../src/runtime/scheduler/work-queue.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 function stage() {
   const time = new VirtualTime({ seed: 1 });
@@ -99,11 +99,11 @@ test("a scan gives each slice its budget, and an unfinished item waits behind th
   assert.deepEqual(visits, ["large 10 at 5", "small 3 at 10", "large 7 at 10", "large 8 at 15"]);
 });
 
-test("the queue keeps its order whatever is taken out of it", () => {
+test("the queue keeps its order whatever is taken out of it", async () => {
   const steps = fc.array(
     fc.record({ wakeAt: fc.nat(50), isRemoval: fc.boolean(), which: fc.nat() }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (script) => {
       const queue = new DueQueue<{ readonly wakeAt: number; queueIndex: number }>();
       const items: { readonly wakeAt: number; queueIndex: number }[] = [];

@@ -1,7 +1,7 @@
 /** Calls from inside turns that take no lock: what they carry, and what their failures become. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { isYounger } from "../../../src/runtime/turns/age.ts";
@@ -121,9 +121,9 @@ test("a chain that reaches an entity that it holds is refused at once, here and 
   assert.equal(s.asks.length, 0);
 });
 
-test("ages are a total order over root calls", () => {
+test("ages are a total order over root calls", async () => {
   const age = fc.record({ ageTime: fc.nat(3), ageId: fc.constantFrom("a", "b", "c") });
-  fc.assert(
+  await fc.assert(
     fc.property(age, age, (a, b) => {
       const same = a.ageTime === b.ageTime && a.ageId === b.ageId;
       assert.equal(Number(isYounger(a, b)) + Number(isYounger(b, a)), same ? 0 : 1);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EntityQueue } from "../../../src/runtime/turns/entity-queue.ts";
 import type { Turn } from "../../../src/runtime/turns/turn.ts";
 
@@ -10,8 +10,8 @@ const step = fc.oneof(
   fc.record({ do: fc.constant("drop" as const), place: fc.nat(40) }),
 );
 
-test("a queue behaves like a plain list of all who wait", () => {
-  fc.assert(
+test("a queue behaves like a plain list of all who wait", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 300 }), (steps) => {
       const queue = new EntityQueue("f/k");
       const waiting: Turn[] = [];

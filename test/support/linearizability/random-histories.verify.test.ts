@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { randomBelow, type Random } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import { atomicHistory } from "./atomic-history.ts";
@@ -154,8 +154,8 @@ function assertIsFirst(
 
 for (const [name, kind] of Object.entries(kinds)) {
   describe(name, () => {
-    test("is accepted with whatever concurrent callers saw of it", () => {
-      fc.assert(
+    test("is accepted with whatever concurrent callers saw of it", async () => {
+      await fc.assert(
         fc.property(seeds, (seed) => {
           const random = seededRandom(seed);
           const verdict = checkHistory(seen(kind, random, 60), kind.model);
@@ -165,9 +165,9 @@ for (const [name, kind] of Object.entries(kinds)) {
       );
     });
 
-    test("is judged as by trying everything when one answer is altered", () => {
+    test("is judged as by trying everything when one answer is altered", async () => {
       let refused = 0;
-      fc.assert(
+      await fc.assert(
         fc.property(seeds, (seed) => {
           const random = seededRandom(seed);
           const history = altered(kind, random, seen(kind, random, 5));
@@ -178,9 +178,9 @@ for (const [name, kind] of Object.entries(kinds)) {
       assert.ok(refused > 100, `only ${refused} of 1,000 altered histories were wrong`);
     });
 
-    test("is judged as by trying everything when everything is left to chance", () => {
+    test("is judged as by trying everything when everything is left to chance", async () => {
       let accepted = 0;
-      fc.assert(
+      await fc.assert(
         fc.property(seeds, (seed) => {
           if (assertAsByForce(kind, anyHistory(kind, seededRandom(seed)))) accepted += 1;
         }),

@@ -109,7 +109,7 @@ function networkError(what: string, host: string, error: unknown): LatticeError 
 function proxyAdvice(): string {
   return variable("HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy") === undefined
     ? ""
-    : " (a proxy is used only with NODE_USE_ENV_PROXY=1, on Node.js 22.21, 24 or later)";
+    : " (a proxy is used only with NODE_USE_ENV_PROXY=1)";
 }
 
 /** An error's code, such as `ECONNREFUSED`, or else its name. */

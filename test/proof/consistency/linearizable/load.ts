@@ -211,7 +211,7 @@ async function obey(load: HistoryLoad, order: HistoryOrder): Promise<void> {
   else if (order.type === "change") await load.change(order.by);
   else await load[order.type]();
   report({ type: order.type === "stop" ? "stopped" : "obeyed" });
-  if (order.type === "stop") process.disconnect();
+  if (order.type === "stop") process.disconnect!();
 }
 
 const plan = JSON.parse(process.argv[2] ?? "") as HistoryPlan;

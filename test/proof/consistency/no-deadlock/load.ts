@@ -72,7 +72,7 @@ async function obey(order: AskOrder): Promise<void> {
   }
   await Promise.all([client.close(), record.close()]);
   report({ type: "stopped" });
-  process.disconnect();
+  process.disconnect!();
 }
 
 // A process that cannot go on ends, and with it its parent's wait.

@@ -231,7 +231,7 @@ async function obey({ type }: SessionOrder): Promise<void> {
       await record.close();
       const { handOns, refusedConnects, longestToken } = totals;
       report({ type: "stopped", handOns, refusedConnects, longestToken });
-      process.disconnect();
+      process.disconnect!();
     }
   }
 }

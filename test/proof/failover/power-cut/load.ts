@@ -188,7 +188,7 @@ const load = new DeedLoad(plan, client, record);
 process.on("message", (order: DeedOrder) => {
   void obey(load, order).then((done) => {
     report(done);
-    if (done.type === "stopped") process.disconnect();
+    if (done.type === "stopped") process.disconnect!();
   });
 });
 process.once("disconnect", () => process.exit());

@@ -207,7 +207,7 @@ async function obey(load: TallyLoad, order: LoadOrder): Promise<void> {
     case "stop":
       await load.stop();
       report({ type: "stopped" });
-      process.disconnect();
+      process.disconnect!();
   }
 }
 
