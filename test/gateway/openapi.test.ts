@@ -91,13 +91,13 @@ test("named and recursive schemas stand under components, where generators look 
   const document = await documentOf({ functions: { shop: defineFunction({ handlers }) } });
   assert.deepEqual(inputOf(document, "ship"), objectOf({ to: named("Address") }));
   assert.deepEqual(inputOf(document, "bill"), named("Address"));
-  assert.deepEqual(inputOf(document, "file"), named("shop.file.input"));
+  assert.deepEqual(inputOf(document, "file"), named("folder"));
   assert.deepEqual(
     { ...document.components.schemas, problem: undefined },
     {
       problem: undefined,
       Address: objectOf({ city: { type: "string" } }),
-      "shop.file.input": { type: "object", properties: { parent: named("shop.file.input") } },
+      folder: { type: "object", properties: { parent: named("folder") } },
       "shop.plant.input": objectOf({
         name: { type: "string" },
         parts: { type: "array", items: named("shop.plant.input") },

@@ -17,8 +17,11 @@ const error = { code: "cancelled", message: "its key has expired before the time
 /** Runs just before a commit. */
 export function keepExpiredTimers(runtime: Runtime, turn: Turn): void {
   const draft = turn.draft!;
-  if (!(draft.lapses || draft.showsOther || draft.hasExpired || draft.isDeleted)) return;
-  if (draft.isFork) return;
+  const mayEndTimers = draft.lapses || draft.showsOther || draft.hasExpired || draft.isDeleted;
+  if (mayEndTimers && !draft.isFork) keepEnded(runtime, turn, draft);
+}
+
+function keepEnded(runtime: Runtime, turn: Turn, draft: Draft): void {
   if (draft.showsOther) keepScheduled(runtime, turn);
   else if (draft.lapses) {
     for (const { id } of keep(runtime, draft, draft.timers.list())) draft.timers.cancel(id);

@@ -141,9 +141,12 @@ export class GenerationFence {
   }
 
   /** Returns a refusal if the peer belongs to another cluster, and sees to it that the right node gives way. */
-  refuse({ id, address }: NodeIdentity, features: readonly string[]): RefusedMessage | undefined {
+  refuse(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined {
     const theirs = originIn(features);
-    if (this.#fits(theirs.genesis)) return undefined;
+    return this.#fits(theirs.genesis) ? undefined : this.#refuseStranger(peer, theirs);
+  }
+
+  #refuseStranger({ id, address }: NodeIdentity, theirs: Origin): RefusedMessage {
     const own = this.#origin;
     const isOlder = beganAt(theirs) < beganAt(own);
     if (own.isBlank && (isOlder || !theirs.isBlank)) this.#giveWay(address);

@@ -140,8 +140,7 @@ export class TurnAnswers {
     const { address } = turn.request;
     let acks = this.#confirmAcks(turn);
     if (turn.operation.isQuery) {
-      const isUnkept = waitsForDisks(acks) && store.isKept?.(address) === false;
-      if (isUnkept && (acks === "all" || store.wasKept?.(address) !== true)) {
+      if (awaitsDisks(turn, acks, this.#services)) {
         const nodes = store.blockingDisks?.(address) ?? [];
         if (nodes.length > 0) return this.#end(turn, failed(failures.notOnDisk(turn, nodes)));
       } else if (acks === "kept") {
@@ -241,6 +240,12 @@ export class TurnAnswers {
 function acksOfQuery(acks: OwnAcks): OwnAcks {
   if (acks === "all") return acks;
   return waitsForDisks(acks) ? "kept" : "majority";
+}
+
+/** Whether a query must wait until the last change of its key is on disk. */
+function awaitsDisks({ request }: Turn, acks: OwnAcks, { store }: TurnServices): boolean {
+  if (!waitsForDisks(acks) || store.isKept?.(request.address) !== false) return false;
+  return acks === "all" || store.wasKept?.(request.address) !== true;
 }
 
 const unconfirmed =

@@ -55,7 +55,7 @@ async function open(onExpire?: "keeps once" | "deletes" | "cancels") {
         ctx.schedule("ring", { every: 2 * ttlMs });
         ctx.whileConnected("ring");
       },
-      idle(_ctx, _count: number) {},
+      idle: (_ctx, _count: number) => undefined,
       clear: (ctx, _count: number) => ctx.delete(),
     },
     queries: { items: (ctx) => ctx.state.items.value },
