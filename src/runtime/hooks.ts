@@ -16,7 +16,7 @@ import type { Keeper } from "./keeper.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
 import type { CodeSwitch, NextCode, Preparation } from "./registry/next-code.ts";
 import type { RegisteredFunction } from "./registry/registry.ts";
-import type { EntityAddress } from "./turns/entity-address.ts";
+import type { EntityAddress, OpenEntity } from "./turns/entity-address.ts";
 import type { Calls, TurnOutcome } from "./turns/ports.ts";
 import type { Turn } from "./turns/turn.ts";
 import type { Transactor } from "./turns/transactor.ts";
@@ -71,7 +71,7 @@ interface Callbacks {
    * Decides whether and how a new turn (one run of a handler) proceeds, before it gets its mutable
    * draft of the state. The first hook that returns a verdict wins.
    */
-  readonly admit: (turn: Turn, entity: Entity, isFork: boolean) => Admission | undefined;
+  readonly admit: (turn: Turn, entity: Entity, open: OpenEntity) => Admission | undefined;
   /**
    * Called before the handler, once its mutable draft of the state exists. An exception fails the
    * call.

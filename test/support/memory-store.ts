@@ -19,6 +19,8 @@ export class MemoryStore implements Store {
   readonly confirmAcks: OwnAcks[] = [];
   readonly commitAcks: OwnAcks[] = [];
   degraded = false;
+  /** The state that every key would have without its unconfirmed commits, in degraded service. */
+  confirmed: Entity | undefined = undefined;
   watermark = 0;
   remembersMore = true;
   copiesMax = 3;
@@ -58,9 +60,9 @@ export class MemoryStore implements Store {
 
   open({ name }: EntityAddress): OpenEntity | undefined {
     if (!this.isServing) return undefined;
-    const { degraded, watermark, copiesMax, leadership } = this;
+    const { degraded, confirmed, watermark, copiesMax, leadership } = this;
     const entity = this.entity(name);
-    return { entity, writer: 7, usedUp: 0, degraded, watermark, copiesMax, leadership };
+    return { entity, writer: 7, usedUp: 0, degraded, confirmed, watermark, copiesMax, leadership };
   }
 
   openCopy({ name }: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined {

@@ -64,7 +64,7 @@ function keepScheduled(runtime: Runtime, turn: Turn): void {
 }
 
 /** Whether a timer is a user's one-off timer. Repeating ones and those of `ctx.whileConnected` just end. */
-function isOwed({ every, lease, operation }: TimerSetting): boolean {
+export function isOwed({ every, lease, operation }: TimerSetting): boolean {
   return every === undefined && lease === undefined && !isInternalName(operation);
 }
 

@@ -1,7 +1,8 @@
 /**
  * Applies expiry to turns and timers. An expired entity appears empty. `onExpire` runs as a timer
  * derived from the expiry time. Its commit also records that the expiry was handled, so it takes
- * effect only once. A call that arrives before that commit makes `onExpire` run first.
+ * effect only once. A call that arrives before that commit makes `onExpire` run first. Without a
+ * majority, no handler runs on an expired entity whose `onExpire`, tasks or timers have yet to end.
  */
 import { checkLifetime, expireOperation } from "../../definition/expiry.ts";
 import type { LatticeError } from "../../model/error.ts";
@@ -19,6 +20,7 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Entity } from "../../state/entity.ts";
 import { noTimers, type EntityTimer } from "../../state/envelope/timers.ts";
 import { ageOfTimer, callOfTimer } from "../timers/timer-turn.ts";
+import { isOwed } from "./expired-timers.ts";
 
 const empty: Admission = { type: "empty" };
 
@@ -32,12 +34,12 @@ export function expiryInTurns(services: Runtime, isAwaited: (name: EntityName) =
         draft!.expireAt(Math.ceil(clusterMs(services) + ms));
       },
     },
-    admit: (turn, entity, isFork) => {
+    admit: (turn, entity, { degraded, confirmed }) => {
       if (entity.expireAt === undefined || isInternalName(turn.operation.name)) return undefined;
       if (!entity.hasExpired(services.expiryNow())) return undefined;
       if (!entity.hasExpired(lockedSince(turn, services))) return undefined;
-      // Without a majority `onExpire` waits, like all timers, and calls do not.
-      const prelude = isFork ? undefined : onExpireBefore(turn, entity);
+      if (degraded) return admitOnFork(turn, entity, confirmed);
+      const prelude = onExpireBefore(turn, entity);
       if (prelude !== undefined && isOfExpiry(turn)) isAwaited(turn.name);
       return prelude ?? empty;
     },
@@ -56,6 +58,24 @@ export function expiryInTurns(services: Runtime, isAwaited: (name: EntityName) =
       },
     },
   };
+}
+
+/**
+ * Refuses a handler without a majority if its write would remove work that only a majority can end.
+ * @param confirmed the entity without the commits that a takeover may drop, which may have ended that work
+ */
+function admitOnFork(turn: Turn, entity: Entity, confirmed = entity): Admission {
+  const { isQuery, function: registered } = turn.operation;
+  const hasWorkToEnd = (state: Entity): boolean =>
+    state.hasTasks ||
+    state.timers.some(isOwed) ||
+    (registered.operations.has(expireOperation) &&
+      state.expiryTimer(expireOperation) !== undefined);
+  if (isQuery || !(hasWorkToEnd(entity) || hasWorkToEnd(confirmed))) return empty;
+  const why =
+    "the key has expired, and its onExpire, tasks or timers must end first, which takes a majority of the owners";
+  const error = turnError(turn, "unavailable", `${why}; ${nothing}, try again later`);
+  return { type: "refused", error };
 }
 
 /** When a turn's transaction has locked its key. As under a running handler, it cannot expire meanwhile. */

@@ -118,5 +118,5 @@ export function admissionOf(
   hooks: Pick<HookLists, "admit">,
 ): Admission | undefined {
   if (turn.operation.name === deleteOperation) return undefined;
-  return hooks.admit.run(turn, open.entity, open.degraded);
+  return hooks.admit.run(turn, open.entity, open);
 }

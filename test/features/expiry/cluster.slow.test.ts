@@ -184,22 +184,23 @@ test("onExpire runs once although its primary dies at that moment", async () => 
 });
 
 test("whoever calls an expired entity first lets its onExpire run first", async () => {
-  await using cluster = await start(7);
-  const a = cluster.client.get("reservation", "a");
-  await a.reserve({ pieces: 3, forMs: minuteMs });
-  // Nobody could run it in time.
-  const [one, other] = cluster.nodes.map(({ id }) => id);
-  cluster.pause(one!);
-  cluster.pause(other!);
-  await cluster.advance(minuteMs);
-  const strict = a.with({ whenSplit: "refuse" });
-  const calls = [1, 2].map((pieces) => strict.reserve({ pieces, forMs: minuteMs }));
-  cluster.resume(one!);
-  cluster.resume(other!);
-  assert.deepEqual((await Promise.all(calls)).toSorted(), [1, 3]);
-  await cluster.settled();
-  const main = cluster.client.get("shop", "main");
-  assert.deepEqual([await main.log(), await main.returned()], [["a:3:"], 1]);
+  for (const seed of [1, 3, 7]) {
+    await using cluster = await start(seed);
+    const a = cluster.client.get("reservation", "a");
+    await a.reserve({ pieces: 3, forMs: minuteMs });
+    // Nobody could run it in time.
+    const [one, other] = cluster.nodes.map(({ id }) => id);
+    cluster.pause(one!);
+    cluster.pause(other!);
+    await cluster.advance(minuteMs);
+    const calls = [1, 2].map((pieces) => a.reserve({ pieces, forMs: minuteMs }));
+    cluster.resume(one!);
+    cluster.resume(other!);
+    assert.deepEqual((await Promise.all(calls)).toSorted(), [1, 3]);
+    await cluster.settled();
+    const main = cluster.client.get("shop", "main");
+    assert.deepEqual([await main.log(), await main.returned()], [["a:3:"], 1]);
+  }
 });
 
 test("onExpire keeps an entity by another time", async () => {

@@ -53,6 +53,7 @@ const lease = defineFunction({
       ctx.expireIn(1_000);
       return before;
     },
+    look: (ctx) => ctx.state.holder.value,
   },
   queries: { holder: ({ state }) => state.holder.value },
   async onExpire(ctx) {
@@ -206,11 +207,27 @@ test("what onExpire writes keeps nothing, and one that ends at once again ends",
   }
 });
 
-test("without a majority an expired entity begins anew at once", async () => {
+test("without a majority an expired entity begins anew only once its onExpire has run", async () => {
   const s = stage();
   s.call("lease/a take", "ann");
   await s.pass(1_000);
   s.store.degraded = true;
-  assert.equal(s.call("lease/a take", "bob", { degradedAllowed: true }).end, '""');
+  assert.equal(s.call("lease/a take", "bob", { degradedAllowed: true }).end, "unavailable");
+  assert.equal(s.call("lease/a holder").end, '""');
   assert.deepEqual(sent(s), []);
+});
+
+test("without a majority an onExpire that is not confirmed does not count as run", async () => {
+  const s = stage();
+  s.call("lease/a take", "ann");
+  await s.pass(1_000);
+  const confirmed = s.store.entity("lease/a").clone();
+  s.call("lease/a look");
+  await s.pass(0);
+  assert.equal(sent(s).length, 1);
+  s.store.degraded = true;
+  s.store.confirmed = confirmed;
+  assert.equal(s.call("lease/a take", "bob", { degradedAllowed: true }).end, "unavailable");
+  s.store.confirmed = undefined;
+  assert.equal(s.call("lease/a take", "bob", { degradedAllowed: true }).end, '""');
 });
