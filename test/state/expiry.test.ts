@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
+import { isTermWriter } from "../../src/model/writer.ts";
 import { Draft, type DraftOptions } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
+import { outlastingExpiry } from "../../src/state/envelope/expiry.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
 
@@ -150,7 +152,8 @@ test("its first change removes all that was there, whoever wrote it", () => {
     turn(entity, writer, begin, expired);
     const anew = { count: 1, tags: [], lines: {}, title: "untitled", text: "" };
     assert.deepEqual(plainOf(entity, shape), anew);
-    assert.deepEqual([entity.expireAt, entity.timers], [undefined, []]);
+    const expireAt = isTermWriter(writer) ? undefined : outlastingExpiry;
+    assert.deepEqual([entity.expireAt, entity.timers], [expireAt, []]);
     assert.deepEqual(plainOf(Entity.decode("f/k", entity.encode()), shape), anew);
   }
 });

@@ -31,6 +31,12 @@ export function provisionalExpiry(at: number): number {
   return Math.ceil(at) - 0.5;
 }
 
+/**
+ * The expiry of a key that is written anew without a majority, and should have none. It wins over the
+ * majority's note that the old state has expired, and is taken back after the merge.
+ */
+export const outlastingExpiry = provisionalExpiry(2 ** 47);
+
 export function isProvisional(expiry: unknown): boolean {
   return typeof expiry === "number" && expiry % 1 === 0.5;
 }

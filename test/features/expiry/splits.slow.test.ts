@@ -125,6 +125,16 @@ test("a task goes on if the majority keeps a key that has expired for a cut-off 
   assert.deepEqual(await stage.lines(), ["done with 2"]);
 });
 
+test("a write to an expired key outlasts the majority's note that the key has expired", async () => {
+  await using stage = await open("repeating timer");
+  stage.cutOff();
+  await stage.notice();
+  await stage.cluster.advance(120_000);
+  await stage.key.add(7);
+  await stage.heal();
+  assert.equal(await stage.key.items(), 7);
+});
+
 for (const work of ["onExpire", "task", "repeating timer"]) {
   test(`an expired key whose ${work} needs no more attention is served in a split`, async () => {
     await using stage = await open(work);
