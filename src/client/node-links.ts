@@ -153,7 +153,6 @@ export class NodeLinks implements LinkOwner {
    * because the table may come from a node that is cut off from the majority.
    */
   dialUnlisted(): void {
-    if (!this.direct) return;
     for (const link of this.#byAddress.values()) if (!this.#boots.has(link.address)) link.dial();
   }
 

@@ -27,6 +27,7 @@ export interface WatchTarget {
   /** The principal on whose behalf a node watches, if any. */
   readonly principal: string | undefined;
   readonly maxUpdatesPerSecond: number | undefined;
+  readonly readsAny: boolean;
 }
 
 export class WatchSession {

@@ -182,6 +182,7 @@ export class Watches {
       input: encodeInput(entry, query ?? "watch", input),
       principal,
       maxUpdatesPerSecond: options.maxUpdatesPerSecond,
+      readsAny: options.readFrom === "any",
     };
   }
 

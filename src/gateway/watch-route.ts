@@ -86,7 +86,7 @@ export class WatchRoute {
     checkMethod(request, "GET");
     watchableOf(node, request);
     const [functionName = "", key = ""] = request.path;
-    const { timeoutMs = limits.deadlineMsDefault } = checkWatchOptions(request);
+    const { timeoutMs = limits.deadlineMsDefault, readFrom } = checkWatchOptions(request);
     const late = new AbortController();
     const timer = this.#platform.timers.after(timeoutMs, () => {
       late.abort();
@@ -98,7 +98,7 @@ export class WatchRoute {
       input: undefined,
       principal: request.principal.id,
       saysDegraded: true,
-      options: { signal: late.signal },
+      options: { signal: late.signal, readFrom },
     });
     try {
       for await (const state of states)
@@ -166,8 +166,7 @@ function rateOf(parameters: URLSearchParams, headers: CallOptions): CallOptions 
 
 /**
  * Returns a watch's options, and refuses consistency guarantees that a watch cannot give. A watch
- * normally shows the primary's state, but during a network split it may show the state of a node
- * without a majority.
+ * shows the primary's state, and follows its function's `whenSplit`.
  * @throws LatticeError `invalid_argument`
  */
 function checkWatchOptions({ http }: AdmittedRequest): CallOptions {

@@ -503,6 +503,8 @@ export interface WatchMessage {
   readonly maxUpdatesPerSecond?: number | undefined;
   /** Whether a node that does not serve the key forwards the watch. */
   readonly forward?: boolean | undefined;
+  /** Whether the watcher has asked for `readFrom: "any"`, so that the state may be stale. */
+  readonly readsAny?: boolean | undefined;
 }
 
 export interface UnwatchMessage {

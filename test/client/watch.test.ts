@@ -53,6 +53,7 @@ test("yields the snapshot, then what the changes make of it, sharing what stayed
     input: new Uint8Array(0),
     resume: "",
     forward: false,
+    readsAny: false,
   });
   const one = { lines: { tea: 1 }, visits: [1, 2] };
   const two = { lines: { tea: 2 }, visits: [1, 2] };

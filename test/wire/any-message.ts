@@ -388,7 +388,7 @@ const fields: Fields = {
       input: bytes,
       resume: text,
     },
-    { principal: text, maxUpdatesPerSecond: count, forward: flag },
+    { principal: text, maxUpdatesPerSecond: count, forward: flag, readsAny: flag },
   ),
   large: plain({ bytes: count }),
   unwatch: plain({ id: count }),

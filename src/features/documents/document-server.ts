@@ -16,6 +16,7 @@ import { Entity } from "../../state/entity.ts";
 import { versionOf } from "../../state/envelope/code-version.ts";
 import { noop } from "../../model/empty.ts";
 import { migrationFeature } from "../migration/feature.ts";
+import { confirmPrimary, mayShowAtOnce } from "../watch/confirm-primary.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import { emptyReply } from "../../runtime/calls/newest-read.ts";
 import {
@@ -127,13 +128,13 @@ export class DocumentServer {
     if (request.type === "edit") return this.#edit(call, room, origin, withParts(request, editor));
     // Editors get the stored document, so it must be migrated first, also after a deploy.
     const migrating = isRepeated ? undefined : this.#migrate(room.address);
-    if (request.type === "join" && migrating !== undefined) {
-      void migrating.then(() => this.serve(call, room.address, origin, true));
-      return { cancel: noop };
+    if (request.type === "join" && !isRepeated) {
+      const waiting = this.#waitToJoin(call, room.address, origin, migrating);
+      if (waiting !== undefined) return waiting;
     }
     if (request.type === "join")
       answer(this.#join(room, editor ?? newEditor(name, principal), request));
-    else if (editor === undefined) answer(null);
+    else if (editor === undefined) answer(this.#answerToStranger(room.address));
     else if (request.type === "poll") return this.#poll(room, editor, { ...request, answer });
     else {
       if (request.type === "part") this.#part(room, editor, request);
@@ -145,6 +146,36 @@ export class DocumentServer {
       answer(null);
     }
     return undefined;
+  }
+
+  /** Repeats a join once the document is migrated and known to be current, unless it is both already. */
+  #waitToJoin(
+    call: CallMessage,
+    address: EntityAddress,
+    origin: Origin,
+    migrating: Promise<void> | undefined,
+  ): CallUnderWay | undefined {
+    const { functionName, partition } = address;
+    const isCurrent = mayShowAtOnce(this.#runtime, functionName, partition);
+    if (isCurrent && migrating === undefined) return undefined;
+    const confirming = isCurrent || confirmPrimary(this.#runtime, partition);
+    void Promise.resolve(migrating).then(async () => {
+      if (await confirming) this.serve(call, address, origin, true);
+      else this.#answer(call, origin, noMajority(address));
+    });
+    return { cancel: noop };
+  }
+
+  /**
+   * Returns `null`, which makes an unknown editor join. If that would be refused here, it returns
+   * the refusal, so that the request goes on to the node where the editor has joined.
+   */
+  #answerToStranger(address: EntityAddress): LatticeError | null {
+    const { registry, partitions } = this.#runtime;
+    const mayJoin =
+      partitions.isPrimary(address.partition) ||
+      registry.whenSplitOf(address.functionName) === "serve";
+    return mayJoin ? null : noMajority(address);
   }
 
   #migrate(address: EntityAddress): Promise<void> | undefined {
@@ -310,6 +341,11 @@ export class DocumentServer {
       () => undefined,
     );
   }
+}
+
+function noMajority({ name }: EntityAddress): LatticeError {
+  const message = `${name}: this node cannot reach a majority, and whenSplit is "refuse"`;
+  return new LatticeError("unavailable", message);
 }
 
 function newEditor(name: string, principal: string): Editor {

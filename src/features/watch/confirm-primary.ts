@@ -1,4 +1,5 @@
 /** Makes sure that this node has seen every answered commit of a partition. */
+import { isFinal } from "../../membership/member.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 
@@ -15,6 +16,28 @@ export function confirmPrimary({ partitions }: Runtime, partition: PartitionId):
         confirmed: ({ type }) => resolve(type === "ok"),
       });
   });
+}
+
+/**
+ * Whether this node may show a key's state without `confirmPrimary`: its function serves during
+ * splits, or a lease rules out another primary.
+ */
+export function mayShowAtOnce(
+  { registry, partitions, platform }: Runtime,
+  functionName: string,
+  partition: PartitionId,
+): boolean {
+  if (registry.whenSplitOf(functionName) === "serve") return true;
+  const isLeased = partitions.leases.covers(partition, platform.clock.now());
+  return isLeased && partitions.replica(partition)!.showsAll;
+}
+
+/** Whether this node reaches at most half of the members, so that another may serve clients better. */
+export function isCutOff({ cluster, requests }: Runtime): boolean {
+  let lead = 0;
+  for (const [id, { status }] of cluster.members)
+    if (!isFinal(status)) lead += requests.reaches(id) ? 1 : -1;
+  return lead <= 0;
 }
 
 /** The partitions that this node serves, as primary or degraded. */

@@ -66,7 +66,9 @@ export class ForwardedWatches {
     this.unwatch(link, id);
     const on = this.#linkOf(link);
     const asked = query ? [field, encodeBase64(input), principal] : [];
-    const options = { maxUpdatesPerSecond: message.maxUpdatesPerSecond, awaitWatches: false };
+    const readFrom = message.readsAny === true ? ("any" as const) : undefined;
+    const { maxUpdatesPerSecond } = message;
+    const options = { maxUpdatesPerSecond, readFrom, awaitWatches: false };
     const name = JSON.stringify([functionName, key, options, ...asked]);
     const request = {
       functionName,
@@ -109,6 +111,17 @@ export class ForwardedWatches {
   unwatch(link: LinkId, id: number): void {
     this.#links.get(link)?.watches.get(id)?.subscription?.leave();
     this.#forget(link, id);
+  }
+
+  /** Ends the chosen watches, and tells their clients why. */
+  endWhere(isChosen: (request: HandleWatch) => boolean, why: LatticeError): void {
+    for (const { watches } of this.#links.values()) {
+      for (const watch of watches.values()) {
+        if (!isChosen(watch.request)) continue;
+        watch.subscription?.leave();
+        watch.end(why);
+      }
+    }
   }
 
   linkClosed(link: LinkId): void {

@@ -4,6 +4,7 @@
  * values.
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
+import type { HandleWatch } from "../../definition/calling/handle.ts";
 import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
 import type { ConnectedClient } from "../../runtime/clients/connected-client.ts";
@@ -31,6 +32,7 @@ import type {
 } from "../../wire/messages.ts";
 import { ofNodes } from "../../runtime/clients/access.ts";
 import { checkWatch } from "./check-watch.ts";
+import { confirmPrimary, isCutOff, mayShowAtOnce } from "./confirm-primary.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { Syncs } from "./syncs.ts";
 import type { TrackedQueries } from "./tracking/tracked-queries.ts";
@@ -45,6 +47,15 @@ import { WatchedState } from "./watched-state.ts";
 const messagesAtOnce = 128;
 /** How many watch requests are processed before yielding to calls. */
 const arrivalsAtOnce = 64;
+/** While it has watches, a node checks this often whether it has been cut off from the majority. */
+const cutOffCheckMs = 1_000;
+
+/** Ends a watch so that its client looks for a node with a majority. */
+const cutOff = {
+  code: "not_owner",
+  message: "this node cannot reach a majority",
+  primary: "",
+} as const;
 
 /** Returns the input with which a principal's watch runs. Watches with equal inputs are shared. */
 export type InputBinder = (input: Uint8Array, principal: Principal) => Uint8Array;
@@ -67,6 +78,7 @@ export class WatchServer {
   #timer: Timer | undefined;
   #timerAt = Infinity;
   #flushDue = false;
+  #isCheckDue = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -177,6 +189,7 @@ export class WatchServer {
     const bind = principal === ofNodes ? undefined : this.#binders.get(message.field);
     const bound = bind ? { ...message, input: bind(message.input, principal) } : message;
     this.#subscribe(link, bound, who, { mayForward, isOfNode: principal === ofNodes });
+    this.#checkLater();
   }
 
   #subscribe(
@@ -223,6 +236,49 @@ export class WatchServer {
         },
       }),
     );
+    // A query makes sure by itself that it is current.
+    if (message.query || message.readsAny === true) return;
+    if (!mayShowAtOnce(this.#runtime, functionName, partition)) this.#confirm(link, id, partition);
+  }
+
+  /** Lets a new watch of state begin only if a majority confirms that this node is the primary. */
+  #confirm(link: LinkId, id: number, partition: PartitionId): void {
+    const release = this.#watchers.hold(link, id);
+    confirmPrimary(this.#runtime, partition)
+      .then((isPrimary) => {
+        this.#perform(release(isPrimary ? undefined : cutOff, this.#now()));
+        this.#flushSoon();
+      })
+      .catch((error: unknown) => this.#runtime.defects.note(error));
+  }
+
+  #checkLater(): void {
+    if (this.#isCheckDue) return;
+    this.#isCheckDue = true;
+    this.#runtime.scheduler.after(cutOffCheckMs, () => {
+      this.#isCheckDue = false;
+      if (this.count === 0) return;
+      this.#checkLater();
+      if (isCutOff(this.#runtime)) this.#endSilentWatches();
+    });
+  }
+
+  /** Ends the watches that would hear of no more changes at this cut-off node. */
+  #endSilentWatches(): void {
+    const { addresses, partitions } = this.#runtime;
+    // An idle primary steps down, which ends its watches, only when it is asked in vain.
+    for (const partition of this.#watchers.partitions)
+      if (partitions.replica(partition)?.showsAll === false)
+        void confirmPrimary(this.#runtime, partition);
+    const isSilent = ({ functionName, key }: HandleWatch): boolean =>
+      !this.#reachesPrimary(addresses.of(functionName, key).partition);
+    this.#forwarded.endWhere(isSilent, new LatticeError(cutOff.code, cutOff.message));
+  }
+
+  #reachesPrimary(partition: PartitionId): boolean {
+    const { self, routes, requests, partitions } = this.#runtime;
+    const primary = routes.primaryOf(partition);
+    return primary === self ? partitions.isPrimary(partition) : requests.reaches(primary);
   }
 
   #end(link: LinkId, id: number): void {
@@ -340,8 +396,18 @@ export class WatchServer {
   }
 
   #answered(selection: Selection, outcome: QueryOutcome): void {
-    this.#perform(this.#watchers.answered(selection, outcome, this.#now()));
+    const isWaiting = outcome.type === "later" || (outcome.type === "timeout" && !outcome.isStuck);
+    const isInVain = isWaiting && isCutOff(this.#runtime) && !this.#leads(selection);
+    const judged = isInVain ? ({ type: "failed", ...cutOff } as const) : outcome;
+    this.#perform(this.#watchers.answered(selection, judged, this.#now()));
     this.#flushSoon();
+  }
+
+  /** Whether this node is the primary of a watched key, so that no other could serve the watch. */
+  #leads({ target }: Selection): boolean {
+    const { addresses, registry, partitions } = this.#runtime;
+    const { functionName, partition } = addresses.ofName(target.entity);
+    return !registry.find(functionName).isStateless && partitions.isPrimary(partition);
   }
 
   #now(): number {

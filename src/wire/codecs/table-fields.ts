@@ -97,6 +97,7 @@ export const watchFields: FieldsOf<Omit<WatchMessage, "type">> = {
   principal: absent(text(principalBytesMax)),
   maxUpdatesPerSecond: absent(varint),
   forward: absent(bool),
+  readsAny: absent(bool),
 };
 
 export const unwatchFields: FieldsOf<Omit<UnwatchMessage, "type">> = { id: varint };

@@ -22,6 +22,8 @@ export interface Watcher {
    * as its own write.
    */
   fromRun: number;
+  /** Whether nothing may be sent yet, because the node has to confirm that it is the primary. */
+  isHeld?: boolean;
   /** The answer to a `sync`, which is sent once the watcher has the result of `fromRun`. */
   synced?: SyncedMessage | undefined;
 }

@@ -125,6 +125,11 @@ export class Watchers {
     return this.#count;
   }
 
+  /** The partitions whose keys are watched, or were until a moment ago. */
+  get partitions(): readonly PartitionId[] {
+    return [...this.#partitions.keys()].filter((partition) => partition !== anyPartition);
+  }
+
   /** Whether anybody watches this entity. */
   watches(entity: EntityName): boolean {
     // A lookup fetches the name from memory, also in an empty map.
@@ -159,6 +164,22 @@ export class Watchers {
         entity.selections.has(selectionKey(own)));
     this.#enter(entity, isPersonal ? own : target, { link, id, principal, version });
     return replaced;
+  }
+
+  /**
+   * Keeps the first value from a new watch.
+   * @returns a function that lets the watch go on, or ends it if given a reason
+   */
+  hold(link: LinkId, id: number): (why: WatchEnd | undefined, now: number) => LiveEffect[] {
+    const watch = this.#links.get(link)?.get(id);
+    if (watch !== undefined) watch.isHeld = true;
+    return (why, now) => {
+      if (!watch?.selection.watchers.has(watch)) return [];
+      if (why !== undefined) return [...this.unsubscribe(link, id, now), endOf(link, id, why)];
+      watch.isHeld = false;
+      this.#hurry(watch);
+      return [];
+    };
   }
 
   #enter(
@@ -392,6 +413,7 @@ export class Watchers {
     const isEarly = now < selection.nextUpdateAt;
     selection.hasUrgentWatcher = false;
     for (const watcher of selection.behind) {
+      if (watcher.isHeld === true) continue;
       if (this.#blocked.has(watcher.link) || (isEarly && !watcher.isUrgent)) continue;
       if (watcher.fromRun > selection.shownRun) {
         selection.hasUrgentWatcher = true;
