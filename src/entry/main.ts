@@ -192,7 +192,7 @@ export type {
   SchemaResult,
   StandardSchema,
 } from "../definition/checks/standard-schema.ts";
-export type { Acks, ReaderCount, ReadFrom, WhenSplit } from "../model/acks.ts";
+export type { Acks, OwnAcks, ReaderCount, ReadFrom, WhenSplit } from "../model/acks.ts";
 export type {
   KnownTasks,
   StartArguments,
