@@ -79,7 +79,7 @@ test("with --json, errors are JSON too", async () => {
 test("a command whose node dies as it starts says so, also with --json", async (t) => {
   const cwd = mkdtempSync(path.join(tmpdir(), "latticework-dying-"));
   t.after(() => rmSync(cwd, { recursive: true }));
-  writeFileSync(path.join(cwd, "dying.mjs"), 'process.kill(process.pid, "SIGKILL");');
+  writeFileSync(path.join(cwd, "dying.mjs"), 'await 0; process.kill(process.pid, "SIGKILL");');
   const [port] = await freePorts(1, 20_900);
   for (const command of ["dev dying.mjs --nodes 1", "start dying.mjs --scale 1..1"]) {
     const words = [...command.split(" "), "--port", String(port), "--json"];

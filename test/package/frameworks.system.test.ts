@@ -20,6 +20,7 @@ before(async () => {
     "client.mjs": `export * from "latticework"; export { connect } from "latticework/client";`,
     "node.mjs": `export * from "latticework/node";`,
     "main.mjs": `
+import "./no-masking.mjs";
 import { crdt, defineFunction, pipe, transaction } from "latticework";
 import client from "./client.cjs";
 import server from "./node.cjs";
@@ -37,7 +38,10 @@ console.log(await pipe(write, copy)("x".repeat(5_000)));
 await caller.close();
 await node.leave();`,
     "late.mjs": `export { WebSocket } from "ws"; export * from "./client.mjs"; export * from "./node.mjs";`,
+    // ws needs its addon only where Node.js does not mask frames itself.
+    "no-masking.mjs": `import http from "node:http"; delete http.websocketMask; delete http.websocketUnmask;`,
     "late-main.mjs": `
+import "./no-masking.mjs";
 import late from "./late.cjs";
 import server from "./node.cjs";
 const functions = { echo: late.defineFunction({ handlers: { say: (_ctx, text) => text } }) };
@@ -45,7 +49,7 @@ const options = { functions, listen: { port: 0 }, logger: "silent" };
 const node = await server.startNode(options);
 const client = await late.connect({ nodes: [node.address] });
 console.log((await client.get("echo", "a").say("x".repeat(5_000))).length);
-await late.startNode(options).catch((error) => console.log(error.message));
+await late.startNode(options).then((other) => other.leave(), (error) => console.log(error.message));
 await client.close();
 await node.leave();`,
     "host.mjs": `
