@@ -149,7 +149,7 @@ describe("operators of connectors", requires("redis-server"), () => {
     assert.match((await run("call", "readings/1", "start")).stderr, /use the key 0/);
     for (const n of ["1", "oops", "2"]) await redis.client.xAdd("readings", "*", { n });
     await run("call", "readings/0", "start");
-    await statusSays(/readings +source +reading +0 +2 +1 +0 +\d+-\d: Unexpected token/);
+    await statusSays(/readings +source +reading +0 +2 +1 +\d+-\d: Unexpected token/);
     const metrics = await scrapeMetrics(httpOf(node, "").slice(0, -1));
     assert.deepEqual(metrics.get("latticework_connector_rejected_total")?.metrics, [
       { value: "1", labels: { function: "readings" } },
