@@ -10,8 +10,9 @@ import { routingKey } from "../../ring/partition.ts";
 import { checkEnd, reaching, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import { turnError } from "../../runtime/turns/turn-failures.ts";
+import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { eventsFeature } from "../events/feature.ts";
 import type { StandIns } from "./joined-keys.ts";
@@ -24,7 +25,9 @@ export function transactMember(runtime: Runtime, standIns: StandIns): ContextMem
       reaching(writing(turn, "transact"), "transact");
       const other = orRollBack(turn, () => {
         checkEnd("transact", key, extra, "write ctx.transact(definition, key).state");
-        return join(turn, addresses.of(registry.nameOf(definition), key), runtime, standIns);
+        const address = addresses.of(registry.nameOf(definition), key);
+        checkVersion(turn, definition, registry.find(address.functionName));
+        return join(turn, address, runtime, standIns);
       });
       const draft = other.draft!;
       return { key, state: draft.live, emit: emitOf(other), delete: () => draft.delete() };
@@ -41,6 +44,13 @@ function orRollBack(turn: Turn, open: () => Turn): Turn {
   } catch (error) {
     throw turn.rollBack(error);
   }
+}
+
+/** Stops a handler that a deploy has replaced from writing state that has another version than it knows. */
+function checkVersion(turn: Turn, known: AnyFunction, present: RegisteredFunction): void {
+  if (known.settings.version === present.settings.version) return;
+  const why = `a deploy has changed the version of ${present.name} since the handler began`;
+  throw turn.letPass(turnError(turn, "unavailable", `${why}; ${nothing}, try again`));
 }
 
 function join(turn: Turn, address: EntityAddress, runtime: Runtime, standIns: StandIns): Turn {

@@ -40,6 +40,17 @@ for (const [from, to] of [
   }
 }
 
+test("a transaction that waits for another key during a deploy does not escape migrate", async () => {
+  const { time, client, node, stored } = await nodeWith(shopFunctions(1));
+  const sale = { order: "{s}1", euros: 5, delayMs: 0 };
+  const holding = client.get("order", "{s}1").charge({ ...sale, euros: 1, delayMs: 1_000 });
+  const calls = [holding, client.get("shop", "{s}").sell(sale)];
+  await time.sleep(500);
+  await node.reload(shopFunctions(2));
+  await time.settled(Promise.all(calls));
+  assert.deepEqual(plainOf(stored("order/{s}1"), orderState), { euros: 6, cents: 600 });
+});
+
 const state = { rings: crdt.counter() };
 type Context = HandlerContext<typeof state>;
 const stall = (ctx: Context) => ctx.sleep(1_000);
