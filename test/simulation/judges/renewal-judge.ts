@@ -15,6 +15,8 @@ export interface Renewal {
   readonly isRushed?: boolean;
   /** Whether a partition went back to its first owner meanwhile, which ends the locks on its keys. */
   sawHandover?: boolean;
+  /** Whether it has missed so many deadlines that it ended as failed work. */
+  isKeptAsFailed?: boolean;
   /** The errors of the nested calls of all its runs. */
   readonly errors: ErrorCode[];
   /** How many runs have charged its account, including those that were undone. */
@@ -43,8 +45,9 @@ export function judgeEntries(renewal: Renewal, entriesAt: EntriesAt, violations:
   };
   const [receipts = []] = booked;
   const isCancelled = cancelledAt !== undefined && receipts.length === 0;
+  const isKept = renewal.isKeptAsFailed === true && receipts.length === 0;
   const isRight =
-    (isCancelled || isRunCountRight(renewal, receipts.length)) &&
+    (isCancelled || isKept || isRunCountRight(renewal, receipts.length)) &&
     booked.every((entries) => entries.join() === receipts.join());
   violations.check("C39", isRight, what);
   if (cancelledAt === undefined || cancelledAt > dueAt - cancelMarginMs) return;

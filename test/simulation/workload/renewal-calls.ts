@@ -137,6 +137,7 @@ export class RenewalCalls {
 
   judge(violations: Violations): void {
     for (const renewal of this.#renewals.values()) {
+      renewal.isKeptAsFailed = renewal.isRushed === true && this.#hasFailedWork(renewal.plan);
       judgeWaits(renewal, violations);
       if (renewal.isCalm || !this.#mayHaveLost) judgeEntries(renewal, this.#entriesAt, violations);
     }
@@ -225,6 +226,11 @@ export class RenewalCalls {
     return (client as { get(functionName: string, key: string): Subscription })
       .get("subscription", plan.id)
       .with({ timeoutMs: renewalDeadlineMs });
+  }
+
+  #hasFailedWork({ id }: Plan): boolean {
+    const entity = committedEntity(this.#setting.cluster.running(), entityName("subscription", id));
+    return entity !== undefined && [...entity.outbox.parked.sends].length > 0;
   }
 
   #partitionOf({ id }: Plan): PartitionId {
