@@ -127,4 +127,6 @@ export interface ForkRules<E> {
   rebase(base: E, steps: readonly RebaseStep[], writer: WriterId): readonly (Commit | undefined)[];
   /** The field of each write that overrides another, or is overridden, if `commit` is merged. */
   conflictsOf(entity: E, commit: Commit): readonly string[];
+  /** The commit's delta, with `shift` added to its incarnation. */
+  shifted(commit: Commit, shift: number): Uint8Array;
 }

@@ -84,6 +84,16 @@ export interface Commit {
    * are then unused.
    */
   readonly parts?: readonly Commit[];
+  /** Set if a fork has created the entity. Only `forked` carries it, and it is never stored. */
+  readonly origin?: ForkOrigin;
+}
+
+/** The incarnations that a commit builds on, in an entity that a fork has created. */
+export interface ForkOrigin {
+  /** The incarnation with which the fork began the entity. */
+  readonly first: number;
+  /** The entity's incarnation in the fork just before the commit. */
+  readonly previous: number;
 }
 
 /**

@@ -135,10 +135,13 @@ const owners: fc.Arbitrary<Owners> = record<Owners>(
   },
   {},
 );
-const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts" | "chunks">>(
+const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts" | "chunks" | "origin">>(
   { entity: text, writer: count, sequence: count, delta: bytes },
   { kind: fc.constantFrom(...(["begin", "whole", "reap", "missed", "continued"] as const)) },
 );
+const commitWithOrigin = fc
+  .tuple(commit, fc.nat(300), count)
+  .map(([each, half, previous]) => ({ ...each, origin: { first: 2 * half, previous } }));
 const transaction = listOf(commit).map(transactionOf);
 const standing: fc.Arbitrary<Standing> = record<Standing>(
   {
@@ -217,7 +220,7 @@ const partitionMessages: Partitions = {
   }),
   removed: plain({ term, owners }),
   handover: plain({ term }),
-  forked: plain({ commits: listOf(commit) }),
+  forked: plain({ commits: listOf(fc.oneof(commit, commitWithOrigin)) }),
   merged: plain({
     commits: listOf(plain({ entity: text, writer: count, sequence: count })),
   }),

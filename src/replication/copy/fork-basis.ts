@@ -7,7 +7,8 @@ import { isTermWriter } from "../../model/writer.ts";
 import type { RebaseStep } from "../../state/forks/rebase.ts";
 import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
 import { withDelta } from "../../wire/transaction.ts";
-import type { ForkRules } from "../replicated-entity.ts";
+import type { ForkRules, ReplicatedEntity } from "../replicated-entity.ts";
+import { lastAlive } from "./fork-origin.ts";
 
 interface Step {
   readonly commit: Commit;
@@ -29,21 +30,28 @@ export interface Rebased {
   readonly droppedCount: number;
 }
 
-export class ForkBasis<E> {
+export class ForkBasis<E extends ReplicatedEntity<E>> {
   readonly #rules: ForkRules<E>;
   /** The entity before the first step. */
   readonly base: E;
   /** Whether the entity had no committed state, so that a primary may not know it. */
   readonly #isNew: boolean;
+  /** Whether `base` holds no commit, not even one of the fork. */
+  readonly #isBlank: boolean;
   #steps: Step[] = [];
   readonly #byCall = new Map<string, Step>();
   /** For each request in the log, the last commit that had an effect, or else the first. */
   readonly #byRequest = new Map<number | undefined, Step>();
 
-  constructor(rules: ForkRules<E>, base: E, isNew: boolean) {
+  constructor(
+    rules: ForkRules<E>,
+    base: E,
+    { isNew, isBlank }: Record<"isNew" | "isBlank", boolean>,
+  ) {
     this.#rules = rules;
     this.base = base;
     this.#isNew = isNew;
+    this.#isBlank = isBlank;
   }
 
   get commits(): readonly Commit[] {
@@ -106,9 +114,11 @@ export class ForkBasis<E> {
       return { commit, fate: at === undefined && index > first ? "own" : "intact" };
     });
     const kind = this.#isNew ? ({ kind: "begin" } as const) : {};
-    const rewritten = this.#rules
+    let rewritten: readonly (Commit | undefined)[] = this.#rules
       .rebase(this.base, plan, newWriter())
       .map((commit) => commit && { ...withDelta(commit, commit.delta), ...kind });
+    if (this.#isBlank && plan.every(({ fate }) => fate !== "intact"))
+      rewritten = this.#withOrigins(rewritten);
     this.#steps = steps.flatMap((step, index) => {
       const commit = rewritten[index];
       if (commit !== undefined) return ownStep(commit);
@@ -122,6 +132,19 @@ export class ForkBasis<E> {
         ({ fate, commit }) => fate === "dropped" && isTermWriter(commit.writer),
       ).length,
     };
+  }
+
+  /** Marks the commits as those of an entity that the fork has created, as no others remain. */
+  #withOrigins(commits: readonly (Commit | undefined)[]): readonly (Commit | undefined)[] {
+    const entity = this.base.clone();
+    let first: number | undefined;
+    return commits.map((commit) => {
+      if (commit === undefined) return undefined;
+      const previous = entity.incarnation;
+      entity.apply(commit);
+      first ??= lastAlive(entity.incarnation);
+      return { ...commit, origin: { first, previous: Math.max(first, previous) } };
+    });
   }
 }
 

@@ -5,11 +5,12 @@
  */
 import { assert } from "../../model/assert.ts";
 import type { EntityName, WriterId } from "../../model/ids.ts";
-import type { Commit } from "../../wire/replication-messages.ts";
-import { deltaBytesOf } from "../../wire/transaction.ts";
+import type { Commit, ForkOrigin } from "../../wire/replication-messages.ts";
+import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import { ForkBasis, type FateOf } from "./fork-basis.ts";
 import type { ForkBudget } from "./fork-budget.ts";
+import { aligned, lastAlive } from "./fork-origin.ts";
 import { LogIndex, type IndexedCommit } from "./log-index.ts";
 import type { EntityFactory, ForkRules, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
@@ -85,8 +86,8 @@ export class Fork<E extends ReplicatedEntity<E>> {
   }
 
   /** An entity with this fork's commits, given a clone of its state without them. Nothing is cached. */
-  onTopOf(name: EntityName, entity = this.#factory.create(name)): E {
-    return this.#tips.get(name) ?? this.#applyTo(entity, name);
+  onTopOf(copy: Copy<E>, name: EntityName, entity: E | undefined): E {
+    return this.#tips.get(name) ?? this.#applyTo(copy, name, entity);
   }
 
   baseOf(name: EntityName): E | undefined {
@@ -98,11 +99,34 @@ export class Fork<E extends ReplicatedEntity<E>> {
     const name = commit.entity;
     const tip = this.#tips.get(name) ?? this.#build(copy, name);
     assert(tip !== undefined, "a commit is made on an entity that is served");
+    const previous = tip.incarnation;
     addCommit(tip, commit);
-    const isFirst = copy.loadEntity(name) === undefined && !this.#byEntity.has(name);
-    const own = isFirst ? beginning(commit) : commit;
+    const isMissing = copy.loadEntity(name) === undefined;
+    const origin =
+      isMissing && commit.kind === undefined
+        ? this.#originOf(copy, name, previous, tip.incarnation)
+        : undefined;
+    let own = isMissing && !this.#byEntity.has(name) ? beginning(commit) : commit;
+    if (origin !== undefined) own = { ...withDelta(own, own.delta), origin };
     this.#push(own);
     this.#bases.get(name)?.add(own);
+  }
+
+  /**
+   * The origin of a commit that has taken an entity, which the copy lacks, from the incarnation
+   * `previous` to `present`. It is `undefined` unless this fork has created the entity.
+   */
+  #originOf(
+    copy: Copy<E>,
+    name: EntityName,
+    previous: number,
+    present: number,
+  ): ForkOrigin | undefined {
+    if (this.#logOf(copy, name).length > 0) return undefined;
+    const last = this.#byEntity.get(name)?.at(-1);
+    if (last !== undefined) return last.origin && { first: last.origin.first, previous };
+    const first = Math.min(copy.newIncarnation, lastAlive(present));
+    return { first, previous: Math.max(first, previous) };
   }
 
   /** Makes sure that a call's commit in the log is merged. Returns false if the log has none. */
@@ -228,8 +252,10 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   #borrow(copy: Copy<E>, name: EntityName, log: readonly IndexedCommit[]): void {
     const isNew = copy.loadEntity(name) === undefined;
+    const isBlank = isNew && !this.#byEntity.has(name);
     const basis =
-      this.#bases.get(name) ?? new ForkBasis(this.#rules, this.#stateAfter(copy, name, []), isNew);
+      this.#bases.get(name) ??
+      new ForkBasis(this.#rules, this.#stateAfter(copy, name, []), { isNew, isBlank });
     this.#bases.set(name, basis);
     const known = new Set([...basis.commits, ...(this.#byEntity.get(name) ?? [])].map(commitKey));
     for (const { commit, at } of log) if (!known.has(commitKey(commit))) basis.borrow(commit, at);
@@ -237,14 +263,17 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   /** A new entity with the committed state, the given commits of the log, and the fork's. */
   #stateAfter(copy: Copy<E>, name: EntityName, log: readonly IndexedCommit[]): E {
-    const entity = copy.loadEntity(name)?.clone() ?? this.#factory.create(name);
-    for (const { commit } of log) addCommit(entity, commit);
-    return this.#applyTo(entity, name);
+    let entity = copy.loadEntity(name)?.clone();
+    for (const { commit } of log) addCommit((entity ??= this.#factory.create(name)), commit);
+    return this.#applyTo(copy, name, entity);
   }
 
-  #applyTo(entity: E, name: EntityName): E {
-    for (const commit of this.#byEntity.get(name) ?? [])
+  #applyTo(copy: Copy<E>, name: EntityName, held: E | undefined): E {
+    const entity = held ?? this.#factory.create(name);
+    for (const own of this.#byEntity.get(name) ?? []) {
+      const commit = aligned(this.#rules, held, own, copy.newIncarnation);
       addCommit(entity, refitCommit(entity, commit));
+    }
     return entity;
   }
 }

@@ -86,7 +86,7 @@ export class Salvage<E extends ReplicatedEntity<E>> {
       if (commit.kind === "reap") entity = undefined;
       else addCommit((entity ??= this.#factory.create(name)), commit);
     }
-    return this.#fork?.holds(name) === true ? this.#fork.onTopOf(name, entity) : entity;
+    return this.#fork?.holds(name) === true ? this.#fork.onTopOf(this.#copy, name, entity) : entity;
   }
 
   #forkedNames(): readonly EntityName[] {

@@ -19,6 +19,7 @@ import { deltaBytesOf } from "../../wire/transaction.ts";
 import type { Copy } from "../copy/copy.ts";
 import type { DiskState } from "../../wire/messages.ts";
 import { FollowerLink } from "./follower-link.ts";
+import { aligned } from "../copy/fork-origin.ts";
 import type { CommitId } from "../copy/fork.ts";
 import type { OwnDisk } from "../copy/journal.ts";
 import type { Flow } from "../options.ts";
@@ -554,9 +555,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#merges.push({ to, commits: ids, position: this.#copy.position });
   }
 
-  #mergeCommit(from: ProcessId, commit: Commit, now: number): void {
-    const { entity } = commit;
+  #mergeCommit(from: ProcessId, forked: Commit, now: number): void {
+    const { entity } = forked;
     const newest = this.#copy.keys.load(entity)?.newest;
+    const commit = aligned(this.#forks, newest, forked, this.tips.newIncarnation);
     const fields = newest === undefined ? [] : this.#forks.conflictsOf(newest, commit);
     if (fields.length > 0) this.#effects.emit({ type: "fork-conflict", from, entity, fields });
     this.commit(this.tips.refit(commit), now);

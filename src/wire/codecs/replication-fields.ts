@@ -25,6 +25,7 @@ import type { Message } from "../messages.ts";
 import type {
   Commit,
   CommitKind,
+  ForkOrigin,
   CopyImage,
   ImageEntity,
   Watermark,
@@ -111,6 +112,24 @@ const commit: Field<Commit> = {
 };
 
 const commits = list(commit, itemsMax);
+
+const forkOrigin = optional(struct<ForkOrigin>({ first: varint, previous: varint }));
+
+/** The codec of a fork's commit, which may have an origin. */
+const forkedCommit: Field<Commit> = {
+  bytesMin: commit.bytesMin + 1,
+  write(to, value) {
+    commit.write(to, value);
+    forkOrigin.write(to, value.origin);
+  },
+  read(from) {
+    const read = commit.read(from);
+    const origin = forkOrigin.read(from);
+    if (origin === undefined) return read;
+    if (origin.first % 2 === 1) throw new MalformedBytes("has an entity that begins deleted");
+    return { ...read, origin };
+  },
+};
 
 /**
  * The codec of a commit that may be a transaction. Its parts are plain commits, so transactions do
@@ -259,7 +278,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   },
   removed: { code: 13, fields: { term, owners } },
   handover: { code: 14, fields: { term } },
-  forked: { code: 15, fields: { commits } },
+  forked: { code: 15, fields: { commits: list(forkedCommit, itemsMax) } },
   merged: { code: 16, fields: { commits: list(mergedCommit, itemsMax) } },
   hello: { code: 17, fields: { standing } },
   synced: { code: 19, field: progress("synced") },

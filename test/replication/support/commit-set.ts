@@ -183,6 +183,10 @@ export const commitSetForks: ForkRules<CommitSet> = {
     isRebasable: true,
   }),
   conflictsOf: () => [],
+  shifted(commit, shift) {
+    const { says, incarnation } = told(commit);
+    return commitThat(says, commit.entity, commit, incarnation + shift).delta;
+  },
   rebase(_base, steps, writer) {
     let sequence = 0;
     return steps.map(({ commit, fate }) => {
