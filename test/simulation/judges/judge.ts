@@ -146,6 +146,8 @@ class Judgement {
       if (shown?.answer?.type !== "ok") continue;
       // One that ran twice may have done so after its answer.
       if (this.#effects(shown.functionName, shown.key, shown.id) !== 1) continue;
+      // So may one whose first run was lost with its fork.
+      if (shown.answer.degraded && this.#history.endCount > 0) continue;
       const isLost = call.sentAt - shown.answer.at > clockToleranceMs;
       this.#violations.check("C10", !isLost, () => {
         const times = `sent at ${call.sentAt.toFixed(0)}, that was answered at ${shown.answer!.at.toFixed(0)}`;
