@@ -316,7 +316,7 @@ exports.featureUses = {
   bucket: ["backup", "deploy"],
   connectors: ["events"],
   deploy: ["migration", "search"],
-  documents: ["migration"],
+  documents: ["migration", "watch"],
   events: ["migration"],
   expiry: ["timers", "migration"],
   "failed-sends": ["events"],
