@@ -305,6 +305,7 @@ export class NodeParts {
         (member) => member.id !== identity.id && isLive(member),
       );
       disk.note({
+        genesis: this.fence.genesis,
         members: members.map(({ id, boot, address, zone, weight }) => ({
           id,
           boot,

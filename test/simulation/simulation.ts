@@ -505,8 +505,9 @@ class Simulation {
 
   #viewProblem(): string {
     const { lives } = this.#cluster;
-    for (const { id, state, node } of lives.values()) {
-      if (state === "fatal" || (state === "up" && node === undefined)) return `${id} is ${state}`;
+    for (const { id, state, node, problem } of lives.values()) {
+      if (state === "fatal") return `${id} has stopped itself: ${String(problem?.message)}`;
+      if (state === "up" && node === undefined) return `${id} is still starting`;
     }
     return viewsDiffer(this.#cluster.running().map(({ parts }) => parts)) ?? "";
   }

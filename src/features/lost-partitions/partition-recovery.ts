@@ -110,6 +110,7 @@ export class PartitionRecovery {
 
   async #attempt(): Promise<void> {
     this.#checkRunning();
+    if (this.#runtime.fence.genesis === undefined) throw refusal(noClusterText);
     const found = await survey(this.#runtime, { partitions: [], epoch: 0 });
     const { lost, awaited, answers } = found;
     const outcome = this.#outcome;
@@ -215,6 +216,9 @@ function blank(): Outcome {
   const counts = { refoundedCount: 0, keyCount: 0, doubtfulSendCount: 0, duplicateCount: 0 };
   return { ...counts, duplicates: [], lostCount: 0, awaited: [], needsConsent: false };
 }
+
+const noClusterText =
+  "this node has not found its cluster: repeat the command at one that has, or start anew with an empty data folder";
 
 function refusal(message: string): LatticeError {
   return new LatticeError("failed_precondition", message);

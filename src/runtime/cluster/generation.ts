@@ -78,7 +78,8 @@ export class GenerationFence {
     const { generation } = disk?.owner ?? {};
     // A folder that has lost its copies still has the record of their generation.
     if (stored.some((genesis) => genesis === generation?.genesis)) this.#generation = generation;
-    this.#genesis = this.#generation?.genesis ?? stored.sort()[0];
+    const noted = disk?.restored.size ? disk.owner?.genesis : undefined;
+    this.#genesis = this.#generation?.genesis ?? stored.sort()[0] ?? noted;
   }
 
   get generation(): Generation | undefined {
