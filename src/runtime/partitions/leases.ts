@@ -12,6 +12,8 @@ import type { LeaseMessage, LeaseRequestMessage } from "../../wire/messages.ts";
 
 /** A lease is renewed when this much of it is left, and a node is asked at most once in this time. */
 const renewMs = leaseMs / 2;
+/** While its renewal is under way, a lease is looked at again after this long, and not for every read. */
+const lookMs = 10;
 /** How long `uncovered` waits for the answer to a request. */
 const patienceMs = 100;
 
@@ -25,7 +27,7 @@ export interface LeasesOptions {
 
 export class Leases {
   readonly #options: LeasesOptions;
-  /** For each partition, a time before which its lease is known to hold and needs no renewal. */
+  /** For each partition, a time before which its lease is known to hold and needs no attention. */
   readonly #renewAt: Float64Array;
   /** The last request to each node. */
   readonly #requests = new Map<NodeId, { readonly askedAt: number; isAnswered: boolean }>();
@@ -92,7 +94,8 @@ export class Leases {
     const replica = replicas[partition];
     if (replica?.role !== "primary") return false;
     const { leasedUntil } = replica;
-    this.#renewAt[partition] = leasedUntil - renewMs;
+    const lookAt = Math.min(leasedUntil, at + lookMs);
+    this.#renewAt[partition] = Math.max(leasedUntil - renewMs, lookAt);
     if (at >= leasedUntil - renewMs) {
       const now = Math.floor(clock.now());
       for (const owner of replica.owners!.processes) if (owner !== self) this.#ask(owner, now);
