@@ -304,8 +304,9 @@ export class NodeParts {
       const members = [...this.cluster.members.values()].filter(
         (member) => member.id !== identity.id && isLive(member),
       );
+      const { genesis } = this.fence;
       disk.note({
-        genesis: this.fence.genesis,
+        ...(genesis !== undefined && { genesis }),
         members: members.map(({ id, boot, address, zone, weight }) => ({
           id,
           boot,

@@ -37,7 +37,7 @@ export interface DiskIdentity {
   /** Whether the last process ran without cold keys. */
   readonly hasAllInMemory?: boolean;
   /** The id of the node's cluster, for a folder that remembers partitions but holds no copy. */
-  readonly genesis?: string | undefined;
+  readonly genesis?: string;
   /** The highest epoch that was announced for lost partitions. */
   readonly epoch?: number;
   /** The wall-clock time at which the log was last cleaned of deleted data. */
