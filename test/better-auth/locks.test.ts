@@ -81,7 +81,10 @@ test("without a majority, not even a handler that serves is shown a user, who ma
   );
   await cluster.advance(30_000);
   const read = cluster.node(alone).get("visitor", "any").read(id);
-  await assert.rejects(read, { code: /^(unavailable|deadline_exceeded)$/ });
+  // Where the user's random id falls decides whether the search or the handler gives up first.
+  await assert.rejects(read, ({ code, message }: { code: string; message: string }) =>
+    /^(unavailable|deadline_exceeded|handler_error .* no answer in )/.test(`${code} ${message}`),
+  );
 });
 
 test("userOf tells an autonomous handler why it cannot read", async (t) => {
