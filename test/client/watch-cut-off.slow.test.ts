@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Client } from "../../src/entry/client.ts";
 import { crdt, defineFunction, event } from "../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../src/entry/testing.ts";
+import { nodeInRole, roles } from "./node-in-role.ts";
 
 const score = defineFunction({
   state: { points: crdt.counter(), marks: crdt.text(), wins: crdt.table<number>() },
@@ -44,21 +45,11 @@ const readers: Record<string, (client: Client<Functions>) => Promise<unknown>> =
   },
 };
 
-const roles = ["the primary", "a follower", "no owner"] as const;
-
 /** Wins once, and returns the node with a role, and a function that cuts it off and wins again. */
 async function prepare(cluster: TestCluster<Functions>, role: (typeof roles)[number]) {
   await cluster.client.get("score", "a").win();
   await cluster.settled();
-  const ids = cluster.nodes.map(({ id }) => id);
-  const primary = cluster.primaryOf("score", "a");
-  const owners = cluster.ownersOf("score", "a");
-  const alone = {
-    "the primary": primary,
-    "a follower": owners.find((id) => id !== primary)!,
-    "no owner": ids.find((id) => !owners.includes(id))!,
-  }[role];
-  const others = ids.filter((id) => id !== alone);
+  const { alone, others } = nodeInRole(cluster, role);
   const cutOff = async (): Promise<void> => {
     cluster.split([alone], others);
     await cluster.node(others[0]!).get("score", "a").with({ timeoutMs: 30_000 }).win();

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
+import { nodeInRole, roles } from "./node-in-role.ts";
 
 const score = defineFunction({
   state: { points: crdt.counter() },
@@ -10,21 +11,13 @@ const score = defineFunction({
   queries: { points: (ctx) => ctx.state.points.value },
 });
 
-for (const role of ["the primary", "a follower", "no owner"] as const) {
+for (const role of roles) {
   test(`a new watch of a query finds the majority if the cut-off node was ${role}`, async () => {
     const nodes = role === "no owner" ? 4 : 3;
     await using cluster = await createTestCluster({ functions: { score }, nodes, partitions: 4 });
     await cluster.client.get("score", "a").win();
     await cluster.settled();
-    const ids = cluster.nodes.map(({ id }) => id);
-    const primary = cluster.primaryOf("score", "a");
-    const owners = cluster.ownersOf("score", "a");
-    const alone = {
-      "the primary": primary,
-      "a follower": owners.find((id) => id !== primary)!,
-      "no owner": ids.find((id) => !owners.includes(id))!,
-    }[role];
-    const others = ids.filter((id) => id !== alone);
+    const { alone, others } = nodeInRole(cluster, role);
     cluster.split([alone], others);
     await cluster.node(others[0]!).get("score", "a").win();
     await cluster.advance(30_000);
