@@ -79,7 +79,7 @@ export class Intents {
     assert(key.leadership === open.leadership, "T2: that lock has lasted in one term");
     assert(!hasIntent(open.entity), "T3: a key has one intent at a time");
     const intent = { attempt: id, root, incarnation: key.incarnation, commits: key.commits };
-    key.owner = undefined;
+    key.disown();
     this.#hold(key, intent);
     this.#commit(key.address, [this.#ledgerCommit(open, intentValue(intent))], waiter);
   }

@@ -67,6 +67,7 @@ export class LockedKey implements WantedLock {
   readonly #locks: KeyLocks;
   readonly #code: RegisteredFunction | undefined;
   #sequence = 0;
+  #delaysMoves = false;
   #steps: Step[] = [];
   /** The index of the step that runs or waits for the lock. The earlier ones have ended. */
   #current = 0;
@@ -167,7 +168,10 @@ export class LockedKey implements WantedLock {
     if (this.wanted !== "exclusive") this.wanted = step.mode;
     if (!this.#isGranted(step)) return this.#want(step);
     this.owner!.setWaiting(this, false);
-    if (this.grantedAt === Infinity) this.grantedAt = this.#runtime.expiryNow();
+    if (this.grantedAt === Infinity) {
+      this.grantedAt = this.#runtime.expiryNow();
+      this.#delayMoves(true);
+    }
     step.begin();
   }
 
@@ -186,7 +190,20 @@ export class LockedKey implements WantedLock {
     this.user?.refuse(tooManyWaiting(this.address.name, leftMs));
   }
 
+  /** Passes the lock to an intent, which moves with its partition. */
+  disown(): void {
+    this.owner = undefined;
+    this.#delayMoves(false);
+  }
+
+  #delayMoves(delays: boolean): void {
+    if (this.#delaysMoves === delays) return;
+    this.#delaysMoves = delays;
+    this.#runtime.moves?.countLocks(this.address.partition, delays ? 1 : -1);
+  }
+
   release(): void {
+    this.#delayMoves(false);
     this.#current = this.#steps.length;
     this.#locks.release(this);
   }

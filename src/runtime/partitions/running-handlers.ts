@@ -5,6 +5,9 @@
  * A handover waits for a moment in which no handler runs. If slow handlers overlap, that moment may
  * never come, so the partition _closes_: a new call that would outlast the running ones is asked to
  * retry, and then finds the next primary. All other calls run as usual.
+ *
+ * A handler on another partition would run again too, if it has locked a key of this one. Its calls
+ * cannot be refused, so such locks delay a handover only for a while.
  */
 import type { Moves } from "../turns/ports.ts";
 import type { PartitionId } from "../../model/ids.ts";
@@ -15,6 +18,8 @@ import type { Clock, Timers } from "../../platform/platform.ts";
  * leaving node does not wait.
  */
 const patienceMs = 10_000;
+/** How long a handover waits for a moment in which no key is locked. A hot key may never have one. */
+const lockPatienceMs = 5_000;
 /** The longest retry delay for a call that is refused because of a pending handover. */
 const retryMsMax = 250;
 /**
@@ -43,8 +48,9 @@ export class RunningHandlers implements Moves {
   readonly #running: (Map<object, Run> | undefined)[];
   /** The estimated duration of each handler that has ever awaited something. */
   readonly #takesMs = new WeakMap<object, number>();
-  /** The time at which each partition with a pending handover starts refusing slow calls. */
-  readonly #closesAt = new Map<PartitionId, number>();
+  readonly #lockCounts: Int32Array;
+  /** Since when each pending handover has waited. */
+  readonly #askedAt = new Map<PartitionId, number>();
   /**
    * The time at which a leaving node stops waiting for handlers, or `Infinity` if it is not
    * leaving.
@@ -54,6 +60,7 @@ export class RunningHandlers implements Moves {
   constructor(options: RunningHandlersOptions) {
     this.#options = options;
     this.#running = new Array<undefined>(options.partitionCount).fill(undefined);
+    this.#lockCounts = new Int32Array(options.partitionCount);
   }
 
   /**
@@ -64,15 +71,18 @@ export class RunningHandlers implements Moves {
     this.#leavesAt = at;
   }
 
-  /**
-   * Whether a handover may begin, because no handler is running on the partition. If not, `look` is
-   * called when the last one ends.
-   */
+  /** Whether a handover may begin. If not, `look` is called when that may have changed. */
   mayHandOver(partition: PartitionId): boolean {
     const now = this.#options.clock.now();
-    if ((this.#running[partition]?.size ?? 0) === 0 || now >= this.#leavesAt) return true;
-    if (!this.#closesAt.has(partition)) this.#closesAt.set(partition, now + patienceMs);
+    if (this.#isFree(partition) || now >= this.#leavesAt) return true;
+    if (!this.#askedAt.has(partition)) this.#askedAt.set(partition, now);
     return false;
+  }
+
+  #isFree(partition: PartitionId): boolean {
+    if ((this.#running[partition]?.size ?? 0) > 0) return false;
+    if (this.#lockCounts[partition] === 0) return true;
+    return this.#options.clock.now() >= (this.#askedAt.get(partition) ?? Infinity) + lockPatienceMs;
   }
 
   /**
@@ -81,7 +91,7 @@ export class RunningHandlers implements Moves {
    */
   partitionEnded(partition: PartitionId): void {
     this.#running[partition] = undefined;
-    this.#closesAt.delete(partition);
+    this.#askedAt.delete(partition);
   }
 
   began(partition: PartitionId, call: object, handler: object): void {
@@ -96,19 +106,26 @@ export class RunningHandlers implements Moves {
     running.delete(call);
     const tookMs = this.#options.clock.now() - run.beganAt;
     this.#takesMs.set(run.handler, Math.max(tookMs, decay * (this.#takesMs.get(run.handler) ?? 0)));
-    if (running.size > 0 || !this.#closesAt.has(partition)) return;
-    this.#options.timers.defer(() => {
-      this.#lookAgain(partition);
-    });
+    this.#lookIfFree(partition);
+  }
+
+  countLocks(partition: PartitionId, change: 1 | -1): void {
+    this.#lockCounts[partition]! += change;
+    if (change < 0) this.#lookIfFree(partition);
+  }
+
+  #lookIfFree(partition: PartitionId): void {
+    if (this.#askedAt.has(partition) && this.#isFree(partition))
+      this.#options.timers.defer(() => this.#lookAgain(partition));
   }
 
   retryAfterMs(partition: PartitionId, handler: object, deadlineAt: number): number {
-    if (this.#closesAt.size === 0) return 0;
-    const closesAt = this.#closesAt.get(partition);
+    if (this.#askedAt.size === 0) return 0;
+    const askedAt = this.#askedAt.get(partition);
     const takesMs = this.#takesMs.get(handler);
-    if (closesAt === undefined || takesMs === undefined) return 0;
+    if (askedAt === undefined || takesMs === undefined) return 0;
     const now = this.#options.clock.now();
-    if (now < closesAt && this.#leavesAt === Infinity) return 0;
+    if (now < askedAt + patienceMs && this.#leavesAt === Infinity) return 0;
     // It is better that the move waits than that a call fails.
     if (deadlineAt - now < takesMs + marginMs) return 0;
     const leftMs = this.#leftMs(partition, now);
@@ -132,10 +149,8 @@ export class RunningHandlers implements Moves {
    * wait.
    */
   #lookAgain(partition: PartitionId): void {
-    const closesAt = this.#closesAt.get(partition);
-    if (closesAt === undefined) return;
-    this.#closesAt.delete(partition);
+    if (!this.#askedAt.has(partition) || !this.#isFree(partition)) return;
     this.#options.look(partition);
-    if (this.#closesAt.has(partition)) this.#closesAt.set(partition, closesAt);
+    if (this.#isFree(partition)) this.#askedAt.delete(partition);
   }
 }

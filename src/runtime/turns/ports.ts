@@ -125,6 +125,8 @@ export interface Moves {
   began(partition: PartitionId, call: object, handler: object): void;
   /** Records that a call has ended. Does nothing unless `began` was called for it. */
   ended(partition: PartitionId, call: object): void;
+  /** Records that a running handler has locked a key of the partition, or needs that lock no longer. */
+  countLocks(partition: PartitionId, change: 1 | -1): void;
   /**
    * Returns how long a call should wait before retrying, so that it does not delay its partition's
    * move to another node. Returns 0 if it may begin now.

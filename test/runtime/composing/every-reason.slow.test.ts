@@ -38,7 +38,6 @@ const reasons: Record<string, Reason> = {
   },
   "a handover waits for them": {
     runs: "once",
-    movesKeys: true,
     strike: ({ cluster, primary, release }) =>
       Promise.all([cluster.leave(primary), cluster.advance(2_000).then(release)]),
   },

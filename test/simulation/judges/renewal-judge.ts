@@ -13,8 +13,6 @@ export interface Renewal {
   readonly mayCircle: boolean;
   /** Whether its runs may get far less time than their deadline, so that a mere queue outlasts one. */
   readonly isRushed?: boolean;
-  /** Whether a partition went back to its first owner meanwhile, which ends the locks on its keys. */
-  sawHandover?: boolean;
   /** Whether it has missed so many deadlines that it ended as failed work. */
   isKeptAsFailed?: boolean;
   /** The errors of the nested calls of all its runs. */
@@ -58,12 +56,12 @@ export function judgeEntries(renewal: Renewal, entriesAt: EntriesAt, violations:
 
 /** L3 and L4. */
 export function judgeWaits(renewal: Renewal, violations: Violations): void {
-  const { plan, isCalm, isRushed = false, sawHandover = false, errors, servedCount } = renewal;
+  const { plan, isCalm, isRushed = false, errors, servedCount } = renewal;
   if (!isCalm) return;
   const what = (): string =>
     `${nameOf(plan)}, which calls ${plan.path.join(" → ")}, met ${errors.join(", ")}`;
   violations.check("L3", isRushed || !errors.includes("deadline_exceeded"), what);
-  violations.check("L4", isRushed || sawHandover || servedCount <= plan.runCount, () => {
+  violations.check("L4", isRushed || servedCount <= plan.runCount, () => {
     return `${nameOf(plan)} had all its locks in ${servedCount} runs, but needs ${plan.runCount}`;
   });
 }

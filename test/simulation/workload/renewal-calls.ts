@@ -113,7 +113,6 @@ export class RenewalCalls {
   async finish(): Promise<void> {
     if (this.#scenario.renewalBurstCount === 0) return;
     const { time } = this.#setting.cluster;
-    const primaries = this.#primaries();
     for (const mayCircle of [false, true]) this.#burst({ mayCircle, isCalm: true });
     const awaited = [...this.#renewals.values()].filter(
       ({ isCalm, answer, cancelledAt }) =>
@@ -121,18 +120,6 @@ export class RenewalCalls {
     );
     const untilAt = time.now + finishLimitMs;
     while (time.now < untilAt && !this.#haveReceipts(awaited)) await time.sleep(pollMs);
-    if (this.#primaries() === primaries) return;
-    for (const renewal of this.#renewals.values()) renewal.sawHandover = true;
-  }
-
-  /** Describes which node leads which partitions. */
-  #primaries(): string {
-    const { lives, partitionCount } = this.#setting.cluster;
-    const partitions = Array.from({ length: partitionCount }, (_, partition) => partition);
-    const led = [...lives.values()].map(({ node }) =>
-      partitions.filter((partition) => node?.parts.partitions.isPrimary(partition)),
-    );
-    return JSON.stringify(led);
   }
 
   judge(violations: Violations): void {

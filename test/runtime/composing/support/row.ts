@@ -30,10 +30,6 @@ export async function testRow(
   const cells = cellsOf(stage, columns);
   const keys = [...orders.byKey.keys()];
 
-  const mayLoseLock = new Set(
-    [...orders.byKey.values()].filter((order) => reason.movesKeys && callsPrimary(stage, order)),
-  );
-
   const rivals = reason.hasCircles
     ? keys.map((key) => cluster.client.get("right", key).cross())
     : [];
@@ -58,8 +54,7 @@ export async function testRow(
       const caller = callers[index]!;
       if (caller.status === "rejected") throw caller.reason;
       for (const order of cell.orders) await checkEffects(stage, order);
-      for (const order of cell.orders)
-        if (!mayLoseLock.has(order)) checkRuns(runsOf(reason, cell), order);
+      for (const order of cell.orders) checkRuns(runsOf(reason, cell), order);
     });
   }
 }
@@ -90,16 +85,6 @@ function keyOnPrimary({ cluster, primary }: Stage, stem: string): string {
   for (let suffix = 0; suffix < 1_000; suffix++)
     if (cluster.primaryOf("worker", `${stem}${suffix}`) === primary) return `${stem}${suffix}`;
   return assert.fail(`${primary} leads no partition`);
-}
-
-/** Whether an order calls a key that its own primary leads too. */
-function callsPrimary({ cluster, primary }: Stage, { key, shop }: Order): boolean {
-  const called = [
-    cluster.primaryOf("account", key),
-    cluster.primaryOf("shop", shop),
-    cluster.primaryOf("ledger", key),
-  ];
-  return called.includes(primary);
 }
 
 /** Checks that each of the four keys has one effect of an order, and that all have the same stamp. */

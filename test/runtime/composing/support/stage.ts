@@ -24,8 +24,6 @@ export interface Reason {
   readonly prepare?: (stage: Stage) => Promise<unknown>;
   /** Runs when every handler is held up at its place. */
   readonly strike?: (stage: Stage) => unknown;
-  /** Whether the primary's keys move, so that a handler which has locked one of them may run again. */
-  readonly movesKeys?: boolean;
   readonly deadlineMs?: number;
   readonly hasCircles?: boolean;
   /** Whether a client's call fails, so that its caller repeats it with an idempotency key. */
