@@ -38,6 +38,7 @@ async function open(t: TestContext, version: string) {
   const failed = (...words: string[]) => runCli(["failed", ...words, "--node", node.address]);
   const list = async () => JSON.parse((await failed("--json")).stdout) as FailedView;
   return {
+    node,
     failed,
     list,
     listed: (count: number) =>
@@ -62,10 +63,13 @@ test("the sends that version 0.8.0 has kept as refused can be discarded and retr
 });
 
 test("all kinds of work that version 0.9.0 has kept can be retried", async (t) => {
-  const { failed, list, listed, arrived } = await open(t, "0.9.0");
-  await listed(136);
+  const { node, failed, list, listed, arrived } = await open(t, "0.9.0");
+  await listed(137);
+  const car = node.get("rental", "car");
+  assert.equal(await car.with({ acks: 1, idempotencyKey: "first" }).pay(), 1);
+  assert.equal(await car.pay(), 2);
   assert.equal((await failed("--retry", "--all", "--force", "--yes")).how, 0);
-  await arrived({ june: 129, gone: 2, refunds: 30, meter: 12, ledger: 15 });
+  await arrived({ june: 129, gone: 2, refunds: 30, deposits: 50, meter: 12, ledger: 15 });
   await listed(1);
   const [, missed] = /missed (\d+) events of shop\/room/.exec((await list()).items[0]!.message!)!;
   await arrived({ inbox: 50 - Number(missed) });

@@ -1,9 +1,10 @@
 /** Two of four nodes are lost, with both copies of some partitions, and an operator forgets them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { lostPartitionsFeature } from "../../../src/features/lost-partitions/feature.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
 import { recoveryText } from "../../../src/views/recovery.ts";
-import { money, prod } from "../bucket/bank.ts";
+import { money, openBank, prod } from "../bucket/bank.ts";
 import { ids, partitionCount, setUp, victims } from "./site.ts";
 
 test("the partitions are loaded from the bucket once both owners are forgotten", async () => {
@@ -127,3 +128,20 @@ for (const hasBucket of [true, false])
     assert.equal(bank.node("c").status().setAside, undefined);
     bank.assertNoDefects();
   });
+
+test("a survivor that holds no copy still knows its cluster after a restart", async () => {
+  const bank = await openBank({ replicas: 1, partitionCount: 1, hasDisks: true });
+  await bank.start(["a"], { bucket: undefined });
+  await bank.start(["b"], { bucket: undefined, join: ["a"], createWith: 1 });
+  await bank.time.sleep(120_000);
+  assert.equal(bank.node("a").parts.partitions.replica(0)?.role, "absent");
+  bank.kill(["b", "a"]);
+  bank.begin(["a"], { bucket: undefined });
+  await bank.time.sleep(30_000);
+  const survivor = bank.node("a");
+  survivor.forget("b");
+  const { partitionRecovery } = survivor.parts.feature(lostPartitionsFeature)!;
+  assert.equal((await bank.time.settled(partitionRecovery.recover(true))).refoundedCount, 1);
+  await bank.time.settled(bank.get("ann", "a").deposit(1));
+  bank.assertNoDefects();
+});

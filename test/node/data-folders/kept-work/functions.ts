@@ -57,6 +57,22 @@ export function functionsOf(main: typeof Main, { defineSource }: typeof Connecto
       },
     },
   });
+  const till = defineFunction({
+    acks: "majority",
+    state: { sum: crdt.counter() },
+    handlers: { add: (ctx) => (ctx.state.sum.add(1), ctx.state.sum.value) },
+  });
+  const rental = defineFunction({
+    state: {},
+    handlers: {
+      begin(ctx) {
+        ctx.expireIn(500);
+        ctx.schedule("refund", { inMs: 60_000 });
+      },
+      refund: (ctx) => ctx.send(account, "deposits").deposit(50),
+      pay: (ctx): Promise<number> => ctx.get(till, "main").add(),
+    },
+  });
   // The second message is no value, and so has to be read again.
   const entries = [5, Buffer.from("7")].map((message, at) => {
     const id = String(at + 1);
@@ -75,5 +91,5 @@ export function functionsOf(main: typeof Main, { defineSource }: typeof Connecto
       return { key: "meter", input: Number(message.toString()) };
     },
   });
-  return { shop, account, payroll, cart, readings };
+  return { shop, account, payroll, cart, till, rental, readings };
 }

@@ -24,9 +24,18 @@ const connectors = (await import(entry("connectors.js"))) as typeof Connectors;
 const { startNode } = (await import(entry("node.js"))) as typeof NodeEntry;
 
 const dataDir = path.join(folder, "data-folder");
+const functions = functionsOf(main, connectors, false);
+if (version !== "0.8.0") {
+  // A node notes its cluster's id when the members change.
+  const founder = await startNode({ ...nodeOptions, functions, dataDir });
+  const visitor = await startNode({ ...nodeOptions, functions, join: [founder.address] });
+  await visitor.leave();
+  await setTimeout(1_000);
+  await founder.leave();
+}
 const node = await startNode({
   ...nodeOptions,
-  functions: functionsOf(main, connectors, false),
+  functions,
   dataDir,
   // Nobody listens at this address, so a node that opens the sample finds no member.
   advertise: "ws://127.0.0.1:1",
@@ -43,6 +52,8 @@ const { sender, id } = node.failedSends({ key: "june" })[0]!;
 await node.discardFailed(sender, id);
 if (version !== "0.8.0") {
   await node.get("cart", "ann").buy();
+  await node.get("rental", "bike").begin();
+  await node.get("rental", "car").with({ acks: 1, idempotencyKey: "first" }).pay();
   await node.get("readings", "0").start();
   await node.get("readings", "0").pause();
   await node.get("account", "inbox").join();
@@ -52,7 +63,7 @@ if (version !== "0.8.0") {
     // The relay must keep up, so that only the inbox misses events.
     await setTimeout(100);
   }
-  await failed(135);
+  await failed(136);
 }
 await node.get("payroll", "last").with({ acks: "durable" }).pay(0);
 writeFileSync(path.join(folder, "outside.json"), JSON.stringify({ at: Date.now() }));
