@@ -138,7 +138,11 @@ export interface NodeOptions<F extends Functions = Functions, Exact extends Exac
    * work takes effect.
    */
   readonly onStall?: ((stall: Stall) => void) | undefined;
-  /** A level for the built-in logger (JSON lines on standard error), or your own. @default "info" */
+  /**
+   * A level for the built-in logger (JSON lines on standard error), or your own. Each gets plain
+   * copies of errors and fields, with credentials redacted.
+   * @default "info"
+   */
   readonly logger?: Logger | LogLevel | "silent" | undefined;
   /**
    * Aborting this signal makes the node leave. If the node is still starting, `startNode` fails

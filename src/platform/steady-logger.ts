@@ -3,7 +3,6 @@
  * logger may throw or return a rejected promise. Such a line is lost and counted, and the count is
  * logged as soon as lines can be written again.
  */
-import { readableFields } from "./readable-fields.ts";
 import type { Logger, LogLevel } from "./platform.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -76,25 +75,15 @@ export class SteadyLogger implements Logger {
    * logger, `lost` may also be called after true was returned.
    */
   #take(level: LogLevel, message: string, fields: Fields | undefined, lost: () => void): boolean {
+    // By their type these methods return nothing, but async methods of a user's logger fit too.
+    const inner = this.#inner as unknown as Record<LogLevel, (...line: unknown[]) => unknown>;
     try {
-      this.#pass(level, message, fields, lost);
-      return true;
-    } catch {
-      // Reading the fields may have thrown, so retry with a plain copy of them.
-    }
-    try {
-      this.#pass(level, message, fields && readableFields(fields), lost);
+      const outcome = inner[level](message, fields);
+      if (typeof outcome === "object" && outcome !== null) Promise.resolve(outcome).catch(lost);
       return true;
     } catch {
       lost();
       return false;
     }
-  }
-
-  #pass(level: LogLevel, message: string, fields: Fields | undefined, lost: () => void): void {
-    // By their type these methods return nothing, but async methods of a user's logger fit too.
-    const inner = this.#inner as unknown as Record<LogLevel, (...line: unknown[]) => unknown>;
-    const outcome = inner[level](message, fields);
-    if (typeof outcome === "object" && outcome !== null) Promise.resolve(outcome).catch(lost);
   }
 }

@@ -8,6 +8,7 @@ import { describe, test } from "node:test";
 import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
 import { pinoLogger } from "../../src/platform/node/pino-logger.ts";
+import { readableLogger } from "../../src/platform/readable-logger.ts";
 import type { Logger } from "../../src/platform/platform.ts";
 import { readableFields, readableText } from "../../src/platform/readable-fields.ts";
 import { silentLogger } from "../../src/platform/silent-logger.ts";
@@ -81,7 +82,9 @@ describe("a log that cannot be written", () => {
 /** What a line with this error says of it. */
 function logged(error: unknown): Readonly<Record<string, unknown>> {
   const lines: string[] = [];
-  const logger = pinoLogger({ stream: { write: (line: string) => void lines.push(line) } });
+  const logger = readableLogger(
+    pinoLogger({ stream: { write: (line: string) => void lines.push(line) } }),
+  );
   logger.error("failed", { error });
   assert.equal(lines.length, 1);
   return (JSON.parse(lines[0]!) as { readonly error: Readonly<Record<string, unknown>> }).error;

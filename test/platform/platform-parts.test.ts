@@ -11,6 +11,7 @@ import { nodeClock } from "../../src/platform/node/node-clock.ts";
 import { NodeLoopDelay } from "../../src/platform/node/node-loop-delay.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import { pinoLogger } from "../../src/platform/node/pino-logger.ts";
+import { readableLogger } from "../../src/platform/readable-logger.ts";
 import type { Clock } from "../../src/platform/platform.ts";
 import { randomFrom, seededRandom } from "../../src/platform/seeded-random.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
@@ -47,7 +48,11 @@ describe("seeded chance", () => {
 describe("pino logger", () => {
   const logged = (write: (logger: ReturnType<typeof pinoLogger>) => void): unknown[] => {
     const lines: string[] = [];
-    write(pinoLogger({ level: "debug", stream: { write: (line) => void lines.push(line) } }));
+    write(
+      readableLogger(
+        pinoLogger({ level: "debug", stream: { write: (line) => void lines.push(line) } }),
+      ),
+    );
     return lines.map((line) => JSON.parse(line) as unknown);
   };
 

@@ -3,7 +3,6 @@
  * shown from `info` up, even if the node's own level is higher.
  */
 import type { Logger, LogLevel } from "../../platform/platform.ts";
-import { readableFields } from "../../platform/readable-fields.ts";
 import { logText, pairsOf } from "./log-text.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -26,7 +25,7 @@ export function devLogger(
     return (message: string, fields: Fields = {}): void => {
       if (levels.indexOf(of) < levels.indexOf(settings.level)) return;
       if (advise !== undefined && fields["advice"] === true) advise(message);
-      else process.stderr.write(`${logText([...source, of, message], readableFields(fields))}\n`);
+      else process.stderr.write(`${logText([...source, of, message], fields)}\n`);
     };
   };
   return {

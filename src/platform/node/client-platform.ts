@@ -3,8 +3,9 @@
  * environment, for which Deno would ask permission, and so it cannot use pino.
  */
 import { randomBytes } from "node:crypto";
+import { noop } from "../../model/empty.ts";
 import type { Logger, Platform, Tracer } from "../platform.ts";
-import { readableFields, readableText } from "../readable-fields.ts";
+import { readableLogger } from "../readable-logger.ts";
 import { randomFrom } from "../seeded-random.ts";
 import { SteadyLogger } from "../steady-logger.ts";
 import { uniqueIds } from "../unique-ids.ts";
@@ -21,7 +22,7 @@ export function clientPlatform(
     timers: nodeTimers(nodeClock),
     random: randomFromSystem(),
     ids: uniqueIds,
-    logger: new SteadyLogger(logger),
+    logger: new SteadyLogger(readableLogger(logger)),
     tracer,
   };
 }
@@ -30,23 +31,17 @@ export function clientPlatform(
 export function warningLogger(stream: Pick<LineWriter, "write">, bound: object = {}): Logger {
   const write = (level: number): Logger["warn"] => {
     return (message, fields = {}) => {
-      const line = {
-        level,
-        time: Date.now(),
-        ...bound,
-        ...readableFields(fields),
-        msg: readableText(message),
-      };
+      const line = { level, time: Date.now(), ...bound, ...fields, msg: message };
       stream.write(`${JSON.stringify(line)}\n`);
     };
   };
   return {
     level: "warn",
-    debug: () => undefined,
-    info: () => undefined,
+    debug: noop,
+    info: noop,
     warn: write(40),
     error: write(50),
-    child: (fields) => warningLogger(stream, { ...bound, ...readableFields(fields) }),
+    child: (fields) => warningLogger(stream, { ...bound, ...fields }),
   };
 }
 

@@ -5,8 +5,8 @@
  * `../steady-logger.ts` handles that.
  */
 import { pino, type DestinationStream, type Logger as Pino } from "pino";
+import { noop } from "../../model/empty.ts";
 import type { Logger, LogLevel } from "../platform.ts";
-import { readableFields, readableText } from "../readable-fields.ts";
 import { LineWriter } from "./line-writer.ts";
 
 export interface PinoLoggerOptions {
@@ -25,17 +25,14 @@ export function pinoLogger(options: PinoLoggerOptions = {}): Logger {
 }
 
 function wrap(root: Pino): Logger {
-  const write = (level: LogLevel) => {
-    return (message: string, fields: Readonly<Record<string, unknown>> = {}): void => {
-      if (root.isLevelEnabled(level)) root[level](readableFields(fields), readableText(message));
-    };
-  };
+  const write = (level: LogLevel): Logger["info"] =>
+    root.isLevelEnabled(level) ? (message, fields = {}) => root[level](fields, message) : noop;
   return {
     level: root.level as Logger["level"],
     debug: write("debug"),
     info: write("info"),
     warn: write("warn"),
     error: write("error"),
-    child: (fields) => wrap(root.child(readableFields(fields))),
+    child: (fields) => wrap(root.child(fields)),
   };
 }

@@ -5,6 +5,7 @@ import { runInNewContext } from "node:vm";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { logThrown } from "../../../src/runtime/turns/turn-failures.ts";
 import { pinoLogger } from "../../../src/platform/node/pino-logger.ts";
+import { readableLogger } from "../../../src/platform/readable-logger.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 
 function trap(): Error {
@@ -49,7 +50,9 @@ test("an error of another realm, such as that of a test runner, is one", () => {
 
 test("the log says that it cannot be shown", () => {
   const lines: string[] = [];
-  const logger = pinoLogger({ stream: { write: (line: string) => void lines.push(line) } });
+  const logger = readableLogger(
+    pinoLogger({ stream: { write: (line: string) => void lines.push(line) } }),
+  );
   logThrown(logger, "a handler or query failed", trap());
   assert.equal(lines.length, 1);
   const { msg, error } = JSON.parse(lines[0] ?? "") as { readonly msg: string; error: string };
