@@ -150,7 +150,7 @@ exports.layers = {
   },
   "features/deploy": { imports: ["platform/node"], builtins: ["*"] },
   "features/tasks/step-names": { imports: [], builtins: ["*"] },
-  "features/usage": { imports: [], builtins: ["*"] },
+  "features/usage": { imports: ["platform/node"], builtins: ["*"] },
   /** The watchdog's thread opens its own connections. */
   "features/quarantine": {
     imports: ["platform/node", "transport", "transport/node"],

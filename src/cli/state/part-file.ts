@@ -3,6 +3,7 @@
  * can resume after its last complete line.
  */
 import { open, rename, type FileHandle } from "node:fs/promises";
+import { fileModes } from "../../platform/node/file-modes.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 
@@ -72,7 +73,7 @@ export class PartFile {
 
 async function openFile(path: string, flags: "w" | "r+"): Promise<FileHandle> {
   try {
-    return await open(path, flags);
+    return await open(path, flags, fileModes.file);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === "ENOENT" && flags === "r+")

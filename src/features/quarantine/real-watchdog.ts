@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { fileModes } from "../../platform/node/file-modes.ts";
 import { nodeAllocationMeter } from "../../platform/node/node-allocation-meter.ts";
 import { nodeStallMonitor } from "../../platform/node/node-stall-monitor.ts";
 import type { Logger } from "../../platform/platform.ts";
@@ -40,7 +41,7 @@ function fileAt(file: string): QuarantineFile {
   return {
     read: () => (existsSync(file) ? readFileSync(file, "utf8") : undefined),
     write: (text) => {
-      writeFileSync(`${file}.part`, text, { flush: true });
+      writeFileSync(`${file}.part`, text, { flush: true, mode: fileModes.file });
       renameSync(`${file}.part`, file);
     },
   };

@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { fileModes } from "../../platform/node/file-modes.ts";
 import type { BootId } from "../../model/ids.ts";
 
 export interface Sleep {
@@ -33,6 +34,6 @@ export function readSleep(dataDir: string): Sleep | undefined {
 
 export function writeSleep(dataDir: string, sleep: Sleep): void {
   const file = path.join(dataDir, name);
-  writeFileSync(`${file}.part`, JSON.stringify(sleep), { flush: true });
+  writeFileSync(`${file}.part`, JSON.stringify(sleep), { flush: true, mode: fileModes.file });
   renameSync(`${file}.part`, file);
 }

@@ -5,6 +5,7 @@
 import { writeFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
 import { Worker } from "node:worker_threads";
+import { fileModes } from "./file-modes.ts";
 
 export interface WitnessOptions {
   readonly file: string;
@@ -52,7 +53,7 @@ export function residentBytes(): number {
 export function witnessCrash(options: WitnessOptions): () => void {
   const write = (text: string): void => {
     try {
-      writeFileSync(options.file, text);
+      writeFileSync(options.file, text, { mode: fileModes.file });
     } catch {
       // A node keeps serving when its disk fails.
     }

@@ -17,6 +17,7 @@ import { readdir, rm, stat } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import path from "node:path";
 import { promisify } from "node:util";
+import { fileModes } from "./file-modes.ts";
 
 export interface FolderHold {
   /** Whether the locked folder is still at its path, rather than removed or replaced. */
@@ -47,7 +48,7 @@ export async function holdFolder(folder: string): Promise<FolderHold> {
   const file = path.join(folder, fileName);
   const flags = lockFlags[process.platform];
   if (flags !== undefined) return holdOf(await openLocked(file, flags), file);
-  const descriptor = await open(file, "a");
+  const descriptor = await open(file, "a", fileModes.file);
   const answer = await lock(descriptor);
   if (answer === "locked") return holdOf(descriptor, file);
   await close(descriptor);
@@ -57,7 +58,7 @@ export async function holdFolder(folder: string): Promise<FolderHold> {
 
 async function openLocked(file: string, flags: number): Promise<number> {
   try {
-    return await open(file, constants.O_RDWR | constants.O_CREAT | flags);
+    return await open(file, constants.O_RDWR | constants.O_CREAT | flags, fileModes.file);
   } catch (error) {
     throw codeOf(error) === "EAGAIN" ? busy() : error;
   }

@@ -7,6 +7,7 @@ import { constants } from "node:fs";
 import path from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { AppendedFile, Folder, FolderEntry } from "../folder.ts";
+import { fileModes } from "./file-modes.ts";
 import { holdFolder, type FolderHold } from "./folder-hold.ts";
 import { OpenFiles } from "./open-files.ts";
 
@@ -50,7 +51,7 @@ class NodeFolder implements Folder {
       if (await this.#hold.isGood()) return;
       throw Object.assign(new Error("the folder that was held is gone"), { code: "ENOENT" });
     }
-    await makeFolders(this.path);
+    await makeFolders(this.path, fileModes.root);
     this.#hold = await holdFolder(this.path);
   }
 
@@ -65,15 +66,15 @@ class NodeFolder implements Folder {
   }
 
   async makeFolder(folder: string): Promise<void> {
-    await mkdir(this.#at(folder));
+    await mkdir(this.#at(folder), fileModes.folder);
   }
 
   async create(file: string): Promise<AppendedFile> {
-    return new NodeFile(await open(this.#at(file), createFlags));
+    return new NodeFile(await open(this.#at(file), createFlags, fileModes.file));
   }
 
   async append(file: string, bytes: Uint8Array): Promise<number> {
-    const handle = await open(this.#at(file), "a");
+    const handle = await open(this.#at(file), "a", fileModes.file);
     try {
       await handle.appendFile(bytes);
       return (await handle.stat()).size;
@@ -201,13 +202,13 @@ async function syncFolder(folder: string): Promise<void> {
  * recursive `mkdir` would not do: on Windows it rejects a drive's root, and returns the created
  * path in a different form.
  */
-async function makeFolders(folder: string): Promise<void> {
+async function makeFolders(folder: string, mode?: number): Promise<void> {
   const found = await stat(folder).catch(() => undefined);
   if (found?.isDirectory() === true) return;
   const parent = path.dirname(folder);
   if (parent !== folder) await makeFolders(parent);
   // With `recursive`, this does not fail if another node has just created the folder.
-  await mkdir(folder, { recursive: true });
+  await mkdir(folder, { recursive: true, mode });
   await syncFolder(parent);
 }
 

@@ -27,6 +27,7 @@ import {
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { LatticeError } from "../../../model/error.ts";
+import { fileModes } from "../../../platform/node/file-modes.ts";
 import { nodeFolder } from "../../../platform/node/node-folder.ts";
 import { sha256 } from "../../../platform/node/sha256.ts";
 import { pause } from "../../../platform/pause.ts";
@@ -147,10 +148,10 @@ export class FolderStore implements ObjectStore {
   async #prepareWrites(): Promise<void> {
     if (this.#landmark === this.#staging) return;
     if (this.#landmark === undefined) {
-      await unless(["EEXIST"], mkdir(this.#root));
+      await unless(["EEXIST"], mkdir(this.#root, fileModes.root));
       await syncFolder(path.dirname(this.#root));
     }
-    await unless(["EEXIST"], mkdir(this.#staging));
+    await unless(["EEXIST"], mkdir(this.#staging, fileModes.folder));
     this.#landmark = this.#staging;
   }
 
@@ -202,9 +203,9 @@ export class FolderStore implements ObjectStore {
       const lock = path.join(this.#staging, `lock-${sha256(key)}`);
       const folders = foldersOf(this.#root, key);
       try {
-        await mkdir(own);
+        await mkdir(own, fileModes.folder);
         const version = await writeSynced(path.join(own, name), bytes);
-        for (const folder of folders) await unless(["EEXIST"], mkdir(folder));
+        for (const folder of folders) await unless(["EEXIST"], mkdir(folder, fileModes.folder));
         await this.#lock(attempt, own, lock);
         if (condition !== undefined) {
           const current = await this.#read(attempt, key, { offset: 0, length: 0 });
@@ -268,7 +269,7 @@ function foldersOf(root: string, key: string): string[] {
 
 /** Writes a new file, and returns its version. */
 async function writeSynced(name: string, bytes: Uint8Array): Promise<string> {
-  const file = await open(name, "wx");
+  const file = await open(name, "wx", fileModes.file);
   try {
     // `writeFile` would take a turn of the event loop for every half megabyte.
     for (let at = 0; at < bytes.length;) at += (await file.write(bytes, at)).bytesWritten;
