@@ -8,6 +8,7 @@ import { Feed } from "../../state/envelope/feed.ts";
 import { fillingBacklogs } from "./backlog.ts";
 import { eventMembers } from "./context.ts";
 import { EventCounts } from "./count-events.ts";
+import { noteDeletion } from "./deletion.ts";
 import { FeedDriver } from "./feed-driver.ts";
 import { eventOperations, unwrapEvent } from "./operations.ts";
 import { pump } from "./pump.ts";
@@ -40,7 +41,10 @@ export const eventsFeature = (runtime: Runtime) => {
       if (turn.request.metadata.outbox) unwrapEvent(turn, services);
     },
     beforeCommit: (turn) => {
-      if (turn.draft!.usesFeed) pump(turn, services, driver.owns(turn.draft!));
+      const draft = turn.draft!;
+      if (draft.usesFeed) pump(turn, services, driver.owns(draft));
+      else if (draft.entity.feedIfAny === undefined) return;
+      noteDeletion(turn);
     },
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;

@@ -1,12 +1,7 @@
-/**
- * Reads an entity's events in pages. A cursor holds an event's number and timestamp, because
- * numbers repeat when an entity is recreated or a cluster loses its last commits. In that case the
- * reader gets a gap event.
- */
+/** Reads an entity's events in pages. A reader whose next events are gone gets a gap event. */
 import { isRecord } from "../../definition/checks/options.ts";
 import { gapEvent, type EntityEvent, type EventPage } from "../../definition/events.ts";
 import { LatticeError } from "../../model/error.ts";
-import { shown } from "../../model/shown.ts";
 import { hybridTicksPerMs, hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import { Entity } from "../../state/entity.ts";
@@ -18,13 +13,14 @@ import { broughtUp } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
+import { cursorOf, parseCursor } from "./cursor.ts";
 import { eventNamesOf } from "./declared.ts";
+import { firstReadable } from "./deletion.ts";
 import type { EventServices } from "./services.ts";
 
 /** A page of events ends as soon as it reaches this size. */
 const pageBytes = 256 * 1024;
 const gapStateBytesMax = 512 * 1024;
-const cursorPattern = /^([0-9a-z]{1,11})\.([0-9a-z]{1,11})$/;
 
 /**
  * Returns one page of an entity's events.
@@ -39,13 +35,13 @@ export function readEvents(turn: Turn, after: unknown, services: EventServices):
   if (eventNamesOf(turn.operation.function).length === 0)
     throw new LatticeError("invalid_argument", `${name} declares no events`);
   if (isRecord(after)) return services.readTaskOutput!(turn, after);
-  const first = firstSince(
-    feed,
-    hybridTime - (settings.eventsKeptMs ?? Infinity) * hybridTicksPerMs,
-  );
-  if (after === undefined) return pageOf(feed, first, values);
-  if (after === "now") return pageOf(feed, Math.max(first, feed.next - 1), values);
-  const { number, stamp } = parseCursor(after);
+  // Older events stay in the feed for a while, or for as long as a follower needs them.
+  const kept = feed.firstSince(hybridTime - (settings.eventsKeptMs ?? Infinity) * hybridTicksPerMs);
+  const position = parseCursor(after);
+  const first = Math.max(kept, firstReadable(turn, position));
+  if (position === undefined)
+    return pageOf(feed, after === "now" ? Math.max(first, feed.next - 1) : first, values);
+  const { number, stamp } = position;
   const isKnown = feed.stampOf(number) === stamp;
   if (isKnown && number + 1 >= first) return pageOf(feed, number + 1, values);
   // The state is ahead of the feed.
@@ -109,29 +105,6 @@ export function pageOf(feed: Feed, first: number, values: ValueCodec, task?: str
   return { from: cursorOf(feed, first - 1), to: cursorOf(feed, next - 1), events, hasMore };
 }
 
-/**
- * Returns the number of the first event whose timestamp is at least `stamp`. Reads start there to
- * skip older events, which stay in the feed for a while, or for as long as a follower needs them.
- */
-function firstSince(feed: Feed, stamp: number): number {
-  let { first } = feed;
-  while (first < feed.next && feed.stampOf(first)! < stamp) first += 1;
-  return first;
-}
-
 function wasDropped(feed: Feed, number: number, stamp: number): boolean {
   return number < feed.first - 1 && (number === 0 || stamp >= feed.beganAt);
-}
-
-function cursorOf(feed: Feed, number: number): string {
-  return `${number.toString(36)}.${feed.stampOf(number)!.toString(36)}`;
-}
-
-export function parseCursor(cursor: unknown): { readonly number: number; readonly stamp: number } {
-  const [, number, stamp] = (typeof cursor === "string" ? cursorPattern.exec(cursor) : null) ?? [];
-  if (number === undefined || stamp === undefined) {
-    const message = `after must be the cursor of an event or "now", got ${shown(cursor)}`;
-    throw new LatticeError("invalid_argument", `events: ${message}`);
-  }
-  return { number: parseInt(number, 36), stamp: parseInt(stamp, 36) };
 }

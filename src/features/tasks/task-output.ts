@@ -15,7 +15,9 @@ import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Feed } from "../../state/envelope/feed.ts";
-import { pageOf, parseCursor } from "../events/read.ts";
+import { parseCursor, type Cursor } from "../events/cursor.ts";
+import { firstReadable } from "../events/deletion.ts";
+import { pageOf } from "../events/read.ts";
 import { checkName, StoredTask, taskRecordsOf } from "./stored-task.ts";
 
 /** Where in a feed a reader continues, and whether it has missed events before that. */
@@ -52,8 +54,10 @@ export function readOutput(runtime: Runtime, turn: Turn, options: EventsOptions)
     .sort((a, b) => a.start.at - b.start.at);
   // An id can be used again before its `onEnd` has run. Readers then mean the new task.
   const task = turn.operation.isQuery ? tasks.at(-1) : tasks[0];
-  const { next, hasGap } = positionAfter(feed, after, () =>
-    task ? beginningOf(feed, id, task.get("output") ?? Infinity) : lastBeginningOf(feed, id),
+  const cursor = parseCursor(after);
+  const first = firstReadable(turn, cursor);
+  const { next, hasGap } = positionAfter(feed, first, after === "now" ? after : cursor, () =>
+    task ? beginningOf(feed, id, task.get("output") ?? Infinity) : lastBeginningOf(feed, first, id),
   );
   const page = pageOf(feed, next, values, id);
   const at = hybridTimeToMs(hybridTime);
@@ -62,18 +66,21 @@ export function readOutput(runtime: Runtime, turn: Turn, options: EventsOptions)
   return { ...page, events: [...gaps, ...page.events], hasEnded };
 }
 
+/** @param first the first event that the reader may see */
 function positionAfter(
   feed: Feed,
-  after: string | undefined,
+  first: number,
+  after: Cursor | "now" | undefined,
   beginning: () => Position | undefined,
 ): Position {
   if (after === undefined) return beginning() ?? { next: feed.next, hasGap: false };
-  if (after === "now") return { next: Math.max(feed.first, feed.next - 1), hasGap: false };
-  const { number, stamp } = parseCursor(after);
-  if (feed.stampOf(number) === stamp) return { next: number + 1, hasGap: false };
+  if (after === "now") return { next: Math.max(first, feed.next - 1), hasGap: false };
+  const { number, stamp } = after;
+  if (number + 1 >= first && feed.stampOf(number) === stamp)
+    return { next: number + 1, hasGap: false };
   // A cursor that was dropped before the output began has missed nothing of it.
   const { next, hasGap } = beginning() ?? { next: feed.next, hasGap: true };
-  return { next, hasGap: hasGap || number >= feed.first };
+  return { next, hasGap: hasGap || number >= first };
 }
 
 /** Finds the first kept event of the output that began at `since`. */
@@ -86,8 +93,8 @@ function beginningOf(feed: Feed, id: string, since: HybridTime): Position {
 }
 
 /** Finds the beginning of the latest output under the id of a task that has ended. */
-function lastBeginningOf(feed: Feed, id: string): Position | undefined {
-  for (let number = feed.next - 1; number >= feed.first; number--) {
+function lastBeginningOf(feed: Feed, first: number, id: string): Position | undefined {
+  for (let number = feed.next - 1; number >= first; number--) {
     const { task } = feed.event(number)!;
     if (task?.[0] === id) return beginningOf(feed, id, task[1]);
   }

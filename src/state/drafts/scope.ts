@@ -43,7 +43,7 @@ export class Scope {
   isBlank: boolean;
   /** Whether this turn has deleted the entity. */
   isDeleted = false;
-  /** Whether this turn has begun a write to a field. */
+  /** Whether this turn has begun a write to a field, after its last deletion of the entity. */
   isWritten = false;
   writeCount = 0;
   /** In degraded service, the entity without the unconfirmed commits that a merge may drop. */

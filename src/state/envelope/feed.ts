@@ -4,6 +4,7 @@
  * maps of cells, which replicates and merges like other state:
  *
  *     head        ""       [id, first, next, bytes, stamp before the first, missed, cursors, aside?]
+ *     head        deleted  the timestamp up to which the events are those of a deleted key
  *     <id>        number   [type, data, stamp, principal, trace, task?]
  *     <id> pins   number   how many deliveries of that event were set aside
  *     unplaced    dot      an event emitted in degraded service, not yet numbered
@@ -12,8 +13,8 @@
  * Readers see the events from `first` to `next`. A pinned event stays when `first` passes it.
  *
  * Only primaries number events and remove anything, and their commits are applied in log order. A
- * node in degraded service only adds to `unplaced`, and the primary numbers those events after the
- * merge.
+ * node in degraded service only notes a deletion and adds to `unplaced`, and the primary numbers those
+ * events after the merge.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -23,6 +24,7 @@ import type { Contents } from "../crdt/contents.ts";
 import { asCell, asDict, type DictNode } from "../crdt/dict-node.ts";
 import { feedField } from "../crdt/field-tag.ts";
 import type { OperationList } from "../drafts/operation-list.ts";
+import type { Operation } from "../operation.ts";
 import type { SendRequest } from "./send.ts";
 
 /** The most calls with events in an outbox. They do not count toward the limit on other calls. */
@@ -70,6 +72,7 @@ type HeadTuple = readonly [
 ];
 
 export const headTable = "head";
+const deletedKey = "deleted";
 const pinsTable = "pins";
 const unplacedTable = "unplaced";
 /** Matches the tables that only say who follows whom (`features/events/messages.ts`). */
@@ -149,6 +152,12 @@ export class Feed {
     return this.#missedCount;
   }
 
+  /** When the entity was last deleted, or 0. After a split, each side may have written a time. */
+  get deletedAt(): HybridTime {
+    const stored = entriesOf(this.#cell(headTable, deletedKey)).map(({ value }) => value);
+    return Math.max(0, ...(stored as HybridTime[]));
+  }
+
   /** Each follower's position in the feed, by the follower's name. */
   get cursors(): ReadonlyMap<string, FeedCursor> {
     return this.#cursors;
@@ -196,6 +205,23 @@ export class Feed {
     return number === this.#first - 1 ? this.#stampBefore : this.event(number)?.stamp;
   }
 
+  /** Finds by binary search the first retained event whose timestamp is at least `stamp`, or `next`. */
+  firstSince(stamp: HybridTime): number {
+    let [low, high] = [this.#first, this.#next];
+    if (low === high || this.stampOf(low)! >= stamp) return low;
+    while (low < high) {
+      const middle = low + ((high - low) >>> 1);
+      if (this.stampOf(middle)! >= stamp) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+
+  /** Marks the events up to the timestamp `at` as those of a deleted entity. */
+  noteDeletion(at: HybridTime): void {
+    this.set(headTable, deletedKey, at);
+  }
+
   /** The events that a commit has emitted, given the feed as it was just before that commit. */
   emittedSince(before: Feed): readonly StoredEvent[] {
     const waiting = this.keys(unplacedTable).filter((key) => !before.#cell(unplacedTable, key));
@@ -232,9 +258,13 @@ export class Feed {
     for (const { value } of entriesOf(this.#cell(headTable, ""))) this.#absorb(value as HeadTuple);
     this.#hasRivals = false;
     const full = this.#bytes + bytesMax;
+    const { deletedAt } = this;
     for (const key of this.keys(unplacedTable).sort()) {
       if (this.#bytes >= full) return;
-      this.append({ ...eventOf(this.get(unplacedTable, key)!), stamp });
+      const event = eventOf(this.get(unplacedTable, key)!);
+      // An event of a deleted entity stays before the deletion, unless timestamps would go back.
+      const isOld = Math.max(event.stamp, this.stampOf(this.#next - 1)!) <= deletedAt;
+      this.append({ ...event, stamp: isOld ? deletedAt : stamp });
       this.remove(unplacedTable, key);
     }
   }
@@ -410,6 +440,13 @@ export class Feed {
 export function carriesEvent({ operation }: SendRequest): boolean {
   if (operation.startsWith("(on)") || operation.startsWith("(heard)")) return true;
   return operation === "(relay)" || operation === "(reroute)";
+}
+
+/** Whether an operation comes from `Feed.noteDeletion`. */
+export function notesDeletion(operation: Operation): boolean {
+  if (operation.type !== "write") return false;
+  const [field, table, key] = operation.path;
+  return field === feedField && table === headTable && key === deletedKey;
 }
 
 export function eventBytes({ data }: StoredEvent): number {

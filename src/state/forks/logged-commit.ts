@@ -12,6 +12,7 @@ import {
 import type { CallName } from "../envelope/call-record.ts";
 import { plainName } from "../envelope/day-records.ts";
 import { isStamping } from "../envelope/code-version.ts";
+import { notesDeletion } from "../envelope/feed.ts";
 import { freedOperation } from "../housekeeping.ts";
 import type { Operation } from "../operation.ts";
 import { loadedYjs } from "../yjs.ts";
@@ -68,7 +69,8 @@ function isOfEditor(operations: readonly Operation[]): boolean {
 
 /** Whether any call would have caused the operation. */
 function isIncidental(operation: Operation): boolean {
-  return operation.type === "migration" || isStamping(operation) || renewsExpiry(operation);
+  if (operation.type === "migration" || notesDeletion(operation)) return true;
+  return isStamping(operation) || renewsExpiry(operation);
 }
 
 function renewsExpiry(operation: Operation): boolean {

@@ -16,7 +16,7 @@ import {
   stamping,
   versionOf,
 } from "../envelope/code-version.ts";
-import { carriesEvent, Feed, type StoredEvent } from "../envelope/feed.ts";
+import { carriesEvent, Feed } from "../envelope/feed.ts";
 import { commitOf, migrationIn } from "../migrations.ts";
 import type { MigrationOperation, Operation } from "../operation.ts";
 import { TextRebase } from "./text-rebase.ts";
@@ -84,7 +84,7 @@ class Replay {
     const texts = this.#texts.operationsOf(commit, incarnation);
     const feed = isKept ? new Feed(this.#original.feedIfAny?.clone()) : undefined;
     this.#original.apply(commit);
-    const events = feed ? new Feed(this.#original.feedIfAny).emittedSince(feed) : [];
+    const ofFeed = feed ? forNextPrimary(feed, new Feed(this.#original.feedIfAny), writer) : [];
     const others = commit.operations.filter(
       (operation) =>
         operation.type !== "migration" &&
@@ -98,7 +98,7 @@ class Replay {
       ...(migration ? [migration] : []),
       ...retarget(others, dot, incarnation === rebased.incarnation ? rebased : undefined),
       ...texts,
-      ...unplaced(events, writer),
+      ...ofFeed,
     ];
     const body = { incarnation, hybridTime: commit.hybridTime, operations, begins: false };
     const rewritten = new StateCommit({ entity: commit.entity, ...dot }, body);
@@ -136,10 +136,12 @@ function needsPrimary(operation: Operation): boolean {
   return operation.type === "send" ? carriesEvent(operation) : operation.type === "retire";
 }
 
-/** The operations that leave events for the next primary to number. */
-function unplaced(events: readonly StoredEvent[], writer: WriterId): readonly Operation[] {
+/** The operations that repeat a commit's deletion in the feed, and leave its events to be numbered. */
+function forNextPrimary(before: Feed, after: Feed, writer: WriterId): readonly Operation[] {
   const feed = new Feed(undefined);
-  for (const [index, event] of events.entries()) feed.addUnplaced(event, writer, index);
+  for (const [index, event] of after.emittedSince(before).entries())
+    feed.addUnplaced(event, writer, index);
+  if (after.deletedAt > before.deletedAt) feed.noteDeletion(after.deletedAt);
   const operations = new OperationList();
   feed.collect(operations, writer);
   return operations.take();
