@@ -141,7 +141,7 @@ export interface DiskStatus {
 export interface CertificateStatus {
   /** When the first certificate of the chain to expire does so, in milliseconds since the epoch. */
   readonly expiresAt: number;
-  /** Present from two weeks before that time. */
+  /** Present once a certificate has less than two weeks and less than a third of its life left. */
   readonly warning?: string;
 }
 

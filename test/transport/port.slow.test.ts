@@ -103,7 +103,7 @@ test("a certificate that is commented out is ignored", requires("openssl"), asyn
   t.after(() => certificates.remove());
   const { key, cert } = await certificates.make("new", ["DNS:a.test"], 90);
   const pem = `${certificates.authority.replace(/^(?=.)/gm, "# ")}${await readFile(cert, "utf8")}`;
-  assert.equal(new Certificate({ key, cert: pem }, platform).firstToExpire?.subject, "CN=new");
+  assert.equal(new Certificate({ key, cert: pem }, platform).expiries[0]?.subject, "CN=new");
 });
 
 test(

@@ -17,7 +17,7 @@ test("a byte-order mark hides no certificate's expiry", requires("openssl"), asy
   const files = await certificates.make("leaf", ["DNS:a.test"], 90);
   const [key, leaf] = [readFileSync(files.key, "utf8"), readFileSync(files.cert, "utf8")];
   const firstOf = (cert: string) =>
-    new Certificate({ key: files.key, cert }, world).firstToExpire?.subject;
+    new Certificate({ key: files.key, cert }, world).expiries[0]?.subject;
   for (const [at, bytes] of savedForms(leaf.replaceAll("\n", "\r\n")).entries()) {
     writeFileSync(files.cert, bytes);
     writeFileSync(files.key, savedForms(key)[at]!);

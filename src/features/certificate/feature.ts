@@ -4,10 +4,13 @@ import type { Hooks } from "../../runtime/hooks.ts";
 
 /** The certificate that a node has in use. */
 interface CertificateInUse {
-  /** The member of the chain that expires first. It changes when the files are renewed. */
-  readonly firstToExpire:
-    | { readonly subject: string; readonly expiresAt: number; readonly expiryText: string }
-    | undefined;
+  /** The members of the chain, in the order in which they expire. They change with a renewal. */
+  readonly expiries: readonly {
+    readonly subject: string;
+    readonly expiresAt: number;
+    readonly expiryText: string;
+    readonly overdueAt: number;
+  }[];
 }
 
 declare module "../../runtime/feature.ts" {
@@ -17,7 +20,6 @@ declare module "../../runtime/feature.ts" {
 }
 
 const dayMs = 86_400_000;
-const noticeMs = 14 * dayMs;
 
 export const certificateFeature = (
   { platform: { clock, logger } }: Runtime,
@@ -27,11 +29,13 @@ export const certificateFeature = (
   let loggedAt = -Infinity;
 
   function expiry(): { readonly expiresAt: number; readonly warning?: string } | undefined {
-    if (certificate?.firstToExpire === undefined) return undefined;
-    const { subject, expiresAt, expiryText } = certificate.firstToExpire;
-    const leftMs = expiresAt - clock.wallNow();
-    if (leftMs > noticeMs) return { expiresAt };
-    const verb = leftMs > 0 ? "expires" : "expired";
+    const expiresAt = certificate?.expiries[0]?.expiresAt;
+    if (expiresAt === undefined) return undefined;
+    const now = clock.wallNow();
+    const overdue = certificate!.expiries.find(({ overdueAt }) => overdueAt <= now);
+    if (overdue === undefined) return { expiresAt };
+    const { subject, expiryText } = overdue;
+    const verb = overdue.expiresAt > now ? "expires" : "expired";
     return { expiresAt, warning: `the TLS certificate for ${subject} ${verb} at ${expiryText}` };
   }
 
@@ -56,7 +60,14 @@ export const certificateFeature = (
       const value = found
         ? Math.floor((found.expiresAt - clock.wallNow()) / 1_000)
         : new Map<string, number>();
-      return [{ name: "certificate_remaining_seconds", help, value }];
+      return [
+        { name: "certificate_remaining_seconds", help, value },
+        {
+          name: "certificate_expiring",
+          help: "1 if the TLS certificate, or one of its chain, should have been renewed by now",
+          value: found?.warning === undefined ? 0 : 1,
+        },
+      ];
     },
   } satisfies Hooks;
 };

@@ -5,7 +5,7 @@
  */
 import { createSecureContext } from "node:tls";
 import { LatticeError } from "../../model/error.ts";
-import { firstToExpireIn, type CertificateExpiry } from "../../platform/node/certificate-expiry.ts";
+import { expiriesIn, type CertificateExpiry } from "../../platform/node/certificate-expiry.ts";
 import { readTextFile } from "../../platform/node/text-file.ts";
 import type { Logger, Platform, Timer, Timers } from "../../platform/platform.ts";
 
@@ -29,7 +29,7 @@ export class Certificate {
   readonly #timers: Pick<Timers, "after">;
   readonly #logger: Logger;
   #pair: KeyPair;
-  #firstToExpire: CertificateExpiry | undefined;
+  #expiries: readonly CertificateExpiry[];
   #renewed: ((pair: KeyPair) => void) | undefined;
   #timer: Timer | undefined;
   /** The last error in reloading the certificate, kept so that it is logged only once. */
@@ -46,7 +46,7 @@ export class Certificate {
     try {
       this.#pair = { key: textOf(source.key), cert: textOf(source.cert) };
       createSecureContext(this.#pair);
-      this.#firstToExpire = firstToExpireIn(this.#pair.cert);
+      this.#expiries = expiriesIn(this.#pair.cert);
     } catch (cause) {
       const remedy = "key and cert must be PEM texts or files, and belong together";
       const message = `startNode: tls: ${messageOf(cause)}: ${remedy}`;
@@ -59,9 +59,9 @@ export class Certificate {
     return this.#pair;
   }
 
-  /** The certificate that expires first in the chain that is in use. */
-  get firstToExpire(): CertificateExpiry | undefined {
-    return this.#firstToExpire;
+  /** The certificates of the chain that is in use, in the order in which they expire. */
+  get expiries(): readonly CertificateExpiry[] {
+    return this.#expiries;
   }
 
   /**
@@ -94,7 +94,7 @@ export class Certificate {
       const pair = { key: textOf(key), cert: textOf(cert) };
       if (pair.key !== this.#pair.key || pair.cert !== this.#pair.cert) {
         createSecureContext(pair);
-        this.#firstToExpire = firstToExpireIn(pair.cert);
+        this.#expiries = expiriesIn(pair.cert);
         this.#pair = pair;
         this.#renewed?.(pair);
         this.#logger.info("uses the renewed certificate");
