@@ -132,15 +132,16 @@ test(
     const { node, platform } = await cluster.start("a");
     const setLeft = async (leftMs: number) => {
       platform.jumpWallClock(
-        certificate.firstToExpire!.expiresAt - leftMs - platform.clock.wallNow(),
+        certificate.expiries[0]!.expiresAt - leftMs - platform.clock.wallNow(),
       );
       await cluster.sleep(5_000);
       return ask(time, node);
     };
     const logged = () => cluster.lines("warn").filter(({ message }) => message.includes("TLS"));
 
-    assert.doesNotMatch((await setLeft(15 * dayMs)).doctor, /certificate/);
-    const soon = await setLeft(13 * dayMs);
+    // The authority's certificate lasts 30 days, and the node's 90.
+    assert.doesNotMatch((await setLeft(11 * dayMs)).doctor, /certificate/);
+    const soon = await setLeft(9 * dayMs);
     for (const said of [soon.doctor, soon.status])
       assert.match(said, /^on a, the TLS certificate for CN=Test authority expires at 2/m);
     assert.equal(soon.healthy[1], true);
@@ -154,7 +155,17 @@ test(
 
     writeFileSync(files.cert, leaf);
     certificate.look();
-    assert.doesNotMatch((await ask(time, node)).doctor, /certificate/);
+    assert.doesNotMatch((await setLeft(15 * dayMs)).doctor, /certificate/);
+    assert.match((await setLeft(13 * dayMs)).doctor, /certificate for CN=node expires/);
+
+    const short = await certificates.make("short", ["DNS:a"], 6);
+    for (const file of ["key", "cert"] as const)
+      writeFileSync(files[file], readFileSync(short[file]));
+    certificate.look();
+    assert.doesNotMatch((await setLeft(2.1 * dayMs)).doctor, /certificate/);
+    assert.equal(await metric(time, node, "certificate_expiring"), 0);
+    assert.match((await setLeft(1.9 * dayMs)).doctor, /certificate for .* expires/);
+    assert.equal(await metric(time, node, "certificate_expiring"), 1);
     await cluster.end();
   },
 );
@@ -184,7 +195,7 @@ async function withMonitors() {
   return { cluster, time: cluster.time, node, get, behavior, counts };
 }
 
-test("a repeating timer that keeps failing is a warning until it succeeds, refuses or is cancelled", async () => {
+test("a repeating timer that keeps failing makes doctor fail until it succeeds, refuses or is cancelled", async () => {
   const { cluster, time, node, get, behavior } = await withMonitors();
   await cluster.settled(get("shop").begin(1_000));
   await cluster.sleep(5_000);
@@ -192,7 +203,12 @@ test("a repeating timer that keeps failing is a warning until it succeeds, refus
   await cluster.sleep(10_000);
   const what =
     "monitor.check keeps failing in 1 repeating timer; for monitor/shop, the last error was handler_error: Error: no such column";
-  assert.deepEqual(await ask(time, node), { ...allWell, doctor: what, status: what });
+  assert.deepEqual(await ask(time, node), {
+    ...allWell,
+    healthy: [false, true],
+    doctor: what,
+    status: what,
+  });
   const observer = { id: "o", grants: [{ may: ["observe" as const] }] };
   assert.match((await ask(time, node, observer)).doctor, /for a key of monitor, .* handler_error$/);
   const primary = cluster.node(

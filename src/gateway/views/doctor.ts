@@ -87,7 +87,6 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const warnings: readonly Remark[] = [
     ...unheardRemarks(health),
     ...certificateRemarks(statuses),
-    ...(isWaiting ? [] : failingTimers),
     ...savedAside,
     ...conflicts,
     ...[...new Set([...changedKinds.values()].flat())].map((what) => ({
@@ -116,6 +115,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),
     ...failing,
+    ...(isWaiting ? [] : failingTimers).map((remark) => ({ isGood: false, ...remark })),
     ...[...rooms.full, ...full, ...slow, ...failedTasks.unhandled].map((remark) => ({
       isGood: false,
       ...remark,

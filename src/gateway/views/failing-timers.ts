@@ -1,4 +1,4 @@
-/** Warns of repeating timers whose runs keep failing. */
+/** Reports the repeating timers whose runs keep failing. */
 import type { FailingTimerHandler } from "../../features/timers/failing-timers.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
