@@ -49,7 +49,8 @@ export interface CalendarOptions extends Pick<ScheduleOptions, "id"> {
    */
   readonly cron: string;
   /**
-   * The IANA name of the time zone of `cron`, such as `"Europe/Berlin"`.
+   * The IANA name of the time zone of `cron`, such as `"Europe/Berlin"`. Ambiguous abbreviations,
+   * such as `"BST"` and `"EST"`, are refused.
    * @default "UTC"
    */
   readonly timeZone?: string | undefined;
@@ -104,6 +105,14 @@ const optionNames = ["inMs", "at", "every", "cron", "timeZone", "id"];
 /** The times that match a cron expression in a time zone. */
 export type Calendar = { readonly cron: string; readonly timeZone: string };
 
+/** One of the times of a calendar. */
+export interface CalendarTime {
+  /** In milliseconds since the epoch. */
+  readonly at: number;
+  /** The local date and time that matches the expression, encoded as if it were in UTC. */
+  readonly localAt: number;
+}
+
 /** How a timer repeats: after a period in milliseconds, or by a calendar. */
 export type Repetition = number | Calendar;
 
@@ -111,20 +120,21 @@ export type Repetition = number | Calendar;
 export interface Due {
   /** When the timer is first due, in milliseconds since the epoch. */
   readonly at: number;
+  readonly localAt?: number;
   readonly every: Repetition | undefined;
 }
 
 /**
  * Validates the timing options of `ctx.schedule`, and returns when the timer is first due.
  * @param now the current time on the cluster's clock
- * @param nextTimeOf finds a calendar's next time. It is passed in so that browsers, which load this
+ * @param firstTimeOf finds a calendar's first time. It is passed in so that browsers, which load this
  *   layer, do not load the cron parser.
  * @throws LatticeError `invalid_argument`
  */
 export function dueOf(
   when: ScheduleOptions | CalendarOptions,
   now: number,
-  nextTimeOf: (calendar: Calendar, after: number) => number,
+  firstTimeOf: (calendar: Calendar, after: number) => CalendarTime,
 ): Due {
   if (typeof when !== "object" || (when as unknown) === null) {
     throw invalid(
@@ -138,7 +148,7 @@ export function dueOf(
   if (given.length !== 1) {
     throw invalid(`it takes exactly one of inMs, at, every and cron, not ${given.length}`);
   }
-  if (calendar !== undefined) return { at: nextTimeOf(calendar, now), every: calendar };
+  if (calendar !== undefined) return { ...firstTimeOf(calendar, now), every: calendar };
   if (inMs !== undefined) {
     demand(inMs, 0, timerDelayMsMax, "inMs must be milliseconds from 0 to ten years");
     return { at: Math.ceil(now + inMs), every: undefined };

@@ -1,14 +1,15 @@
 /** The times of calendar timers, above all on the days when the clocks change. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextTimeOf } from "../../src/state/envelope/calendar.ts";
+import { firstTimeOf, nextTimeOf } from "../../src/state/envelope/calendar.ts";
+import { nextDue } from "../../src/state/envelope/timers.ts";
 
 const quarterMs = 15 * 60_000;
 const dayMs = 24 * 3_600_000;
 
 function timesOf(cron: string, timeZone: string, from: number, to: number): number[] {
   const times: number[] = [];
-  for (let at = from; (at = nextTimeOf({ cron, timeZone }, at)) <= to;) times.push(at);
+  for (let at = from; (at = nextTimeOf({ cron, timeZone }, at).at) <= to;) times.push(at);
   return times;
 }
 
@@ -22,9 +23,63 @@ test("an expression gives its next time, in the zone's local time", () => {
     ["0 0 13 * SAT", "UTC", "2026-01-03T00:00Z"],
     ["0 0 L * *", "UTC", "2026-01-31T00:00Z"],
     ["0 12 * * MON#1", "UTC", "2026-01-05T12:00Z"],
+    ["20/15 * * * *", "UTC", "2026-01-02T09:20Z"],
+    ["0 0/2 * * *", "GMT", "2026-01-02T10:00Z"],
+    ["0 22-23,0-6 * * *", "cet", "2026-01-02T21:00Z"],
+    ["0 9 */2 * *", "UTC", "2026-01-03T09:00Z"],
+    ["0 9 */2 * +MON", "UTC", "2026-01-05T09:00Z"],
+    ["0 9 1-7 * +*/7", "UTC", "2026-01-04T09:00Z"],
+    ["0 9 1-31/2 * MON", "UTC", "2026-01-03T09:00Z"],
+    [" 0 9 ? * */2 ", "UTC", "2026-01-03T09:00Z"],
+    ["@daily", "UTC", "2026-01-03T00:00Z"],
     ["0 0 29 2 *", "UTC", "2028-02-29T00:00Z"],
   ] as const)
-    assert.equal(nextTimeOf({ cron, timeZone }, after), Date.parse(next), `${cron} ${timeZone}`);
+    assert.equal(
+      firstTimeOf({ cron, timeZone }, after).at,
+      Date.parse(next),
+      `${cron} ${timeZone}`,
+    );
+});
+
+test("a step that begins at a number runs to the end of its field", () => {
+  const from = Date.parse("2026-01-01");
+  const times = (cron: string) => timesOf(cron, "UTC", from, from + 70 * dayMs);
+  for (const [short, long] of [
+    ["20/15 9 * * *", "20,35,50 9 * * *"],
+    ["0 9 2/10 * *", "0 9 2,12,22 * *"],
+    ["0 9 1 2/3 *", "0 9 1 2,5,8,11 *"],
+    ["0 9 * * MON/2", "0 9 * * MON,WED,FRI"],
+  ] as const)
+    assert.deepEqual(times(short), times(long), short);
+});
+
+test("every zone that Node.js lists is accepted, and gets one formatter however it is spelled", (t) => {
+  const zones = Intl.supportedValuesOf("timeZone");
+  for (const timeZone of zones) firstTimeOf({ cron: "0 9 * * *", timeZone }, 0);
+  const { mock } = t.mock.method(Intl, "DateTimeFormat");
+  for (const zone of zones) firstTimeOf({ cron: "0 9 * * *", timeZone: zone.toUpperCase() }, 0);
+  assert.equal(mock.callCount(), 0);
+});
+
+test("new rules of a zone neither double nor skip a run", () => {
+  // A timer that is set in one zone and fires in another stands in for a change of the rules.
+  const runs = (cron: string, [before, after]: readonly string[], isStored: boolean): string[] => {
+    const first = firstTimeOf({ cron, timeZone: before! }, Date.parse("2026-01-01T12:00Z"));
+    let due = isStored ? first : { at: first.at };
+    return Array.from({ length: 3 }, () => {
+      const { at } = due;
+      due = nextDue(due, { cron, timeZone: after! }, at);
+      return new Date(at).toISOString().slice(8, 13);
+    });
+  };
+  const west = ["Asia/Dhaka", "Asia/Karachi"];
+  for (const isStored of [true, false]) {
+    assert.deepEqual(runs("0 9 * * *", west, isStored), ["02T03", "03T04", "04T04"]);
+    assert.deepEqual(runs("0 9 * * *", west.toReversed(), isStored), ["02T04", "03T03", "04T03"]);
+  }
+  assert.deepEqual(runs("0 9,11 * * *", west.toReversed(), true), ["02T04", "02T05", "03T03"]);
+  const farWest = ["Asia/Dhaka", "Asia/Riyadh"];
+  assert.deepEqual(runs("0 9 * * *", farWest, true), ["02T03", "03T06", "04T06"]);
 });
 
 test("a skipped time fires when the clocks jump, and a repeated one the first time", () => {
@@ -74,7 +129,8 @@ for (const [timeZone, ...days] of [
         // A timer may be set, or fire late, at any moment: also within a repeated hour.
         for (const { at } of steps) {
           const next = due.find((step) => step.at > at - 1)?.at;
-          if (next !== undefined) assert.equal(nextTimeOf({ cron, timeZone }, at - 1), next, cron);
+          if (next !== undefined)
+            assert.equal(nextTimeOf({ cron, timeZone }, at - 1).at, next, cron);
         }
         assert.deepEqual(
           timesOf(cron, timeZone, from, from + 2 * dayMs),

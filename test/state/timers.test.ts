@@ -9,9 +9,11 @@ import { Entity } from "../../src/state/entity.ts";
 import { timersField } from "../../src/state/crdt/field-tag.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import {
-  nextDueAt,
+  nextDue,
   timerInputBytesMax,
   timersMax,
+  readTimer,
+  timerValue,
   type TimerSetting,
 } from "../../src/state/envelope/timers.ts";
 import { viewOf } from "./view-of.ts";
@@ -122,11 +124,24 @@ test("what is taken out is the very timer that was set, and one with a period go
 });
 
 test("the next period is the first after now, counted from when it was due", () => {
-  assert.equal(nextDueAt(1_000, 100, 1_000), 1_100);
-  assert.equal(nextDueAt(1_000, 100, 1_099), 1_100);
-  assert.equal(nextDueAt(1_000, 100, 1_100), 1_200);
-  assert.equal(nextDueAt(1_000, 100, 1_950), 2_000);
-  assert.equal(nextDueAt(1_000, 100, 900), 1_100);
+  assert.equal(nextDue({ at: 1_000 }, 100, 1_000).at, 1_100);
+  assert.equal(nextDue({ at: 1_000 }, 100, 1_099).at, 1_100);
+  assert.equal(nextDue({ at: 1_000 }, 100, 1_100).at, 1_200);
+  assert.equal(nextDue({ at: 1_000 }, 100, 1_950).at, 2_000);
+  assert.equal(nextDue({ at: 1_000 }, 100, 900).at, 1_100);
+});
+
+test("a calendar timer keeps its stored form, with and without its local time", () => {
+  const every = { cron: "0 9 * * *", timeZone: "Asia/Karachi" };
+  const old = { operation: "run", at: 1_767_326_400_000, input: new Uint8Array(0), every };
+  for (const stored of [old, { ...old, localAt: 1_767_344_400_000 }]) {
+    const read = readTimer("t", stored)!;
+    assert.deepEqual(timerValue(read), stored);
+    assert.deepEqual(nextDue(read, every, 0), {
+      at: 1_767_412_800_000,
+      localAt: 1_767_430_800_000,
+    });
+  }
 });
 
 test("a delete drops the timers; what is set after it stays", () => {

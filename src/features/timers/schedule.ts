@@ -6,7 +6,6 @@ import {
   dueOf,
   graceOf,
   repetitionOptions,
-  type Calendar,
   type CalendarOptions,
   type PresenceOptions,
   type ScheduleOptions,
@@ -21,9 +20,14 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import { drawId } from "../../runtime/context/drawing.ts";
 import { active, checkEnd, checkOwnShare, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
-import { nextTimeOf } from "../../state/envelope/calendar.ts";
+import { firstTimeOf } from "../../state/envelope/calendar.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
-import { timersMax, timerInputBytesMax, type TimerSetting } from "../../state/envelope/timers.ts";
+import {
+  timersMax,
+  timerInputBytesMax,
+  withTimeOf,
+  type TimerSetting,
+} from "../../state/envelope/timers.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { checkFailedRoom } from "../../runtime/outbox/failed-room.ts";
 import { outboxSender } from "../../runtime/outbox/outbox-caller.ts";
@@ -77,7 +81,7 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
   const { store, platform, values } = services;
   const isTaken = (id: string): boolean => turn.draft!.timers.has(id);
   const now = hybridTimeToMs(store.hybridTime(platform.clock.now()));
-  const due = dueOf(when, now, nextTimeOf);
+  const due = dueOf(when, now, firstTimeOf);
   const { id = drawId(turn, services, `timer ${handler}`, isTaken) } = when;
   checkTimerId(id);
   if (turn.isCalledPart && !isTaken(id)) {
@@ -90,23 +94,23 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
     checkFailedRoom(turn, turn.request.address.functionName);
     noteOneOff(turn, { id, at: due.at, delayMs: due.at - now });
   }
-  if (typeof due.every !== "object") return set(turn, timer);
-  return setByCalendar(turn, timer, due.every);
+  return typeof due.every === "object" ? setByCalendar(turn, timer) : set(turn, timer);
 }
 
 /**
  * Sets a calendar timer. If it replaces one with the same calendar, it keeps that one's next time,
  * which may be due already and must not be skipped.
  */
-function setByCalendar(turn: Turn, timer: TimerSetting, calendar: Calendar): string {
+function setByCalendar(turn: Turn, timer: TimerSetting): string {
   const pending = turn.draft!.timers.get(timer.id);
-  if (pending === undefined || !sameValue(calendar, pending.every)) return set(turn, timer);
+  const continued = pending && withTimeOf(timer, pending);
+  if (pending === undefined || continued === undefined) return set(turn, timer);
   const isSame =
     pending.operation === timer.operation &&
     sameValue(pending.input, timer.input) &&
     (pending.principal ?? "") === turn.request.metadata.principal;
   // A timer that stays is still the same work, so a run that was interrupted repeats no calls.
-  return isSame ? timer.id : set(turn, { ...timer, at: pending.at });
+  return isSame ? timer.id : set(turn, continued);
 }
 
 /**

@@ -14,7 +14,7 @@ import {
   compareTimers,
   isSameTimer,
   leasesMax,
-  nextDueAt,
+  nextDue,
   readTimer,
   timerIn,
   timerValue,
@@ -105,14 +105,15 @@ export class TimersDraft {
    * the turn's timers.
    * @param now milliseconds since the epoch
    * @returns false if the timer was cancelled, replaced or already removed
+   * @throws LatticeError `unavailable` if this node cannot read the timer's calendar
    */
   take(timer: EntityTimer, now: number): boolean {
     this.#scope.checkReadable();
     const present = timerIn(this.#scope.committed(timersField), timer.id);
     if (present === undefined || !isSameTimer(present, timer)) return false;
-    const { at, every } = present;
+    const { every } = present;
     if (every === undefined) this.#elements.remove(timer.id);
-    else this.#write({ ...present, at: nextDueAt(at, every, now) });
+    else this.#write({ ...present, ...nextDue(present, every, now) });
     return true;
   }
 

@@ -2,13 +2,14 @@
  * Timers: handlers that an entity will run later. They are ordinary state, a map of values by timer
  * id in an internal field, so replication, merging, deletes and images need no special code.
  */
+import { sameValue } from "../../codec/same-value.ts";
 import type { Calendar, Repetition } from "../../definition/timers.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import { winner } from "../crdt/cell-entry.ts";
 import { asCell, asDict, type StateNode } from "../crdt/dict-node.ts";
-import { nextTimeOf } from "./calendar.ts";
+import { guessLocalAt, nextTimeOf } from "./calendar.ts";
 
 export const timersMax = 256;
 /** The separate limit, per entity, on timers that wait for a client to disconnect. */
@@ -23,6 +24,11 @@ export interface TimerSetting {
   readonly operation: string;
   /** When the timer is due, in milliseconds since the epoch. */
   readonly at: number;
+  /**
+   * The local time for which a calendar timer is due (`CalendarTime`). It keeps new rules of the zone
+   * from repeating that run. An imported timer has none until it fires, nor has one of 0.8.0.
+   */
+  readonly localAt?: number | undefined;
   /** How the timer repeats, or `undefined` if it fires once. */
   readonly every: Repetition | undefined;
   /** The handler's encoded input. Empty if there is none. */
@@ -82,19 +88,40 @@ export function isSameTimer(a: EntityTimer, b: EntityTimer): boolean {
   return a.id === b.id && a.writer === b.writer && a.sequence === b.sequence;
 }
 
-/** When a repeating timer is next due after `now`: missed times are skipped. */
-export function nextDueAt(at: number, every: Repetition, now: number): number {
-  if (typeof every !== "number") return nextTimeOf(every, Math.max(at, now));
-  return at + every * (Math.max(0, Math.floor((now - at) / every)) + 1);
+type Timing = Pick<TimerSetting, "at" | "localAt">;
+
+/**
+ * When a repeating timer is next due after `now`: missed times are skipped.
+ * @throws LatticeError `unavailable` if this node cannot read the timer's calendar
+ */
+export function nextDue({ at, localAt }: Timing, every: Repetition, now: number): Timing {
+  if (typeof every === "number")
+    return { at: at + every * (Math.max(0, Math.floor((now - at) / every)) + 1) };
+  try {
+    return nextTimeOf(every, Math.max(at, now), localAt ?? guessLocalAt(every, at));
+  } catch (cause) {
+    // The calendar was valid on the node that set it, so the timer waits for such a node.
+    const what = `this node cannot read the calendar "${every.cron}" in ${every.timeZone}`;
+    const advice = "upgrade Node.js if it lacks that time zone, or schedule the timer anew";
+    throw new LatticeError("unavailable", `${what}: ${advice}`, { cause });
+  }
+}
+
+/** Returns `timer` with the next time of `other`, if both have the same calendar. */
+export function withTimeOf(timer: TimerSetting, other: TimerSetting): TimerSetting | undefined {
+  if (typeof timer.every !== "object" || !sameValue(timer.every, other.every)) return undefined;
+  return { ...timer, at: other.at, localAt: other.localAt };
 }
 
 /** The stored form of a timer. */
-export function timerValue({ operation, at, every, input, principal, lease }: TimerSetting): Value {
+export function timerValue(timer: TimerSetting): Value {
+  const { operation, at, localAt, every, input, principal, lease } = timer;
   return {
     operation,
     at,
     input,
     ...(every === undefined ? {} : { every }),
+    ...(localAt === undefined ? {} : { localAt }),
     ...(principal === undefined ? {} : { principal }),
     ...(lease === undefined ? {} : { lease }),
   };
@@ -103,7 +130,7 @@ export function timerValue({ operation, at, every, input, principal, lease }: Ti
 /** Decodes a stored timer. Returns `undefined` if this version does not recognize the value. */
 export function readTimer(id: string, value: Value): TimerSetting | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const { operation, at, every, input, principal, lease } = value as Readonly<
+  const { operation, at, localAt, every, input, principal, lease } = value as Readonly<
     Record<string, Value | undefined>
   >;
   const isTimer =
@@ -112,7 +139,14 @@ export function readTimer(id: string, value: Value): TimerSetting | undefined {
     (every === undefined || isRepetition(every)) &&
     input instanceof Uint8Array;
   if (!isTimer) return undefined;
-  const plain = { id, operation, at, every, input };
+  const plain = {
+    id,
+    operation,
+    at,
+    every,
+    input,
+    ...(typeof localAt === "number" && { localAt }),
+  };
   const setting = typeof principal === "string" ? { ...plain, principal } : plain;
   return lease === undefined ? setting : { ...setting, lease: lease as TimerSetting["lease"] };
 }

@@ -1,12 +1,14 @@
 /**
  * Adapts a commit that was made without a majority to the entity that it is merged into: its
- * migration, its edits of the document, and its code version. Followers apply the result as it is.
+ * migration, its edits of the document, its calendar timers, and its code version. Followers apply
+ * the result as it is.
  */
 import type { WriterId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
 import { refittedEdits, renamingDocument } from "../documents/refit.ts";
+import { timersField } from "../crdt/field-tag.ts";
 import type { Seen } from "../crdt/seen.ts";
 import { removalAt } from "../drafts/removal-draft.ts";
 import { writeDelta } from "../encoding/delta-bytes.ts";
@@ -20,6 +22,7 @@ import {
   versionOf,
   writesState,
 } from "../envelope/code-version.ts";
+import { readTimer, timerIn, timerValue, withTimeOf } from "../envelope/timers.ts";
 import {
   commitOf,
   holds,
@@ -55,6 +58,8 @@ export function refitted(entity: Target, commit: CommitLike): Uint8Array | undef
     operations = operations.map((each) =>
       removesMigrated(each) ? widened(base, each, writer) : each,
     );
+  if (operations.some(setsTimer))
+    operations = operations.map((each) => (setsTimer(each) ? caughtUp(entity, each) : each));
   if (migration !== undefined) operations = operations.with(0, migration);
   const version = mergedVersion(entity, decoded);
   if (version !== undefined) {
@@ -73,6 +78,19 @@ function refittedMigration(entity: Target, migration: MigrationOperation): Migra
   // The fork's later edits refer to items that will never arrive, so they must be redone by content.
   const hasEdited = migration.operations.some(({ type }) => type === "text");
   return { ...migration, operations: hasEdited ? renamingDocument(entity, migration.writer) : [] };
+}
+
+function setsTimer(operation: Operation): operation is WriteOperation {
+  return operation.type === "write" && operation.path[0] === timersField;
+}
+
+/** Moves a calendar timer past the times for which the majority has fired it meanwhile. */
+function caughtUp(entity: Target, write: WriteOperation): WriteOperation {
+  const id = write.path[1]!;
+  const theirs = readTimer(id, write.value);
+  const ours = timerIn(entity.contents.getHidden(timersField), id);
+  const moved = theirs && ours && ours.at > theirs.at ? withTimeOf(theirs, ours) : undefined;
+  return moved === undefined ? write : { ...write, value: timerValue(moved) };
 }
 
 function removesMigrated(operation: Operation): operation is RemoveOperation {

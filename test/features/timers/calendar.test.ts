@@ -1,4 +1,4 @@
-/** Calendar timers in whole clusters: they keep their times, and wait for the end of an upgrade. */
+/** Calendar timers in whole clusters: each of their times fires once, or the timer is reported. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, type CalendarOptions } from "../../../src/entry/main.ts";
@@ -13,6 +13,7 @@ const dayMs = 24 * 60 * minuteMs;
 
 const gate = { opened: Promise.resolve() };
 const team = defineFunction({
+  whenSplit: "serve",
   state: { sent: crdt.list<string>() },
   handlers: {
     plan: (ctx, when: Record<string, string | number | null>) =>
@@ -24,10 +25,11 @@ const team = defineFunction({
       await gate.opened;
       ctx.schedule("report", { id: "t", cron });
     },
+    sign: (ctx, name: string) => ctx.schedule("report", { id: "t", cron: "*/2 * * * *" }, name),
     stop: (ctx) => ctx.cancelTimer("t"),
     cancelTask: (ctx) => ctx.cancelTask("none"),
-    report(ctx) {
-      if (ctx.caller.type === "timer") ctx.state.sent.push(textOf(ctx.caller.at));
+    report(ctx, name = "") {
+      if (ctx.caller.type === "timer") ctx.state.sent.push(`${textOf(ctx.caller.at)}${name}`);
     },
     crash(): void {
       throw new Error("no paper");
@@ -82,6 +84,53 @@ test("a calendar timer that is set again while it is due still fires", async () 
   assert.deepEqual(await time.settled(teamOf(bank).sent()), ["01-01T00:01"]);
 });
 
+test("a new input that is given without a majority repeats no run of the majority", async () => {
+  await using cluster = await createTestCluster({ functions, seed: 1, partitions: 4 });
+  const red = cluster.client.get("team", "red");
+  await red.sign(" old");
+  const alone = cluster.primaryOf("team", "red");
+  const others = cluster.nodes.map(({ id }) => id).filter((id) => id !== alone);
+  cluster.split([alone], others);
+  await cluster.advance(2.5 * minuteMs);
+  for (const name of [" newer", " new"]) await cluster.node(alone).get("team", "red").sign(name);
+  cluster.heal();
+  await cluster.advance(2 * minuteMs);
+  assert.deepEqual(await red.sent(), ["01-01T00:02 old", "01-01T00:04 new"]);
+});
+
+/** Imports a key with a timer that is due after a minute, as an export of 0.8.0 has it. */
+async function withImported(calendar: Pick<StateTimer, "cron" | "timeZone">) {
+  const bank = await openBank({}, functions);
+  const { time } = bank;
+  await bank.start(["a"]);
+  await time.settled(teamOf(bank, "other").plan({ cron: "1 * * * *" }));
+  const [entry] = await time.settled(collect(bank.node().exportState(["team"])));
+  const timers = [{ ...entry!.timers![0]!, ...calendar }];
+  await time.settled(bank.node().writeState({ ...entry!, key: "red", timers }));
+  return bank;
+}
+
+test("a stored timer whose calendar ctx.schedule refuses as ambiguous goes on as before", async () => {
+  const bank = await withImported({ cron: "1,2 6 */1 * MON", timeZone: "BST" });
+  await bank.time.sleep(3 * minuteMs);
+  assert.deepEqual(await bank.time.settled(teamOf(bank).sent()), ["01-01T00:01", "01-01T00:02"]);
+});
+
+test("a node that lacks a timer's zone reports the timer, and fires it once it has the zone", async (t) => {
+  const bank = await withImported({ cron: "1 0 * * *", timeZone: "Africa/Accra" });
+  const { time } = bank;
+  const { mock } = t.mock.getter(Intl.DateTimeFormat.prototype, "format", () => {
+    throw new RangeError("Invalid time zone specified");
+  });
+  await time.sleep(2 * minuteMs);
+  const { failing } = bank.node().parts.feature(timersFeature)!.driver;
+  assert.match(failing.all[0]!.message, /cannot read the calendar .*: upgrade Node.js/);
+  assert.deepEqual(await time.settled(teamOf(bank).sent()), []);
+  mock.restore();
+  await time.sleep(minuteMs);
+  assert.deepEqual([await time.settled(teamOf(bank).sent()), failing.all], [["01-01T00:01"], []]);
+});
+
 test("cancelTask finds nothing in a function without tasks", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 1, partitions: 4 });
   assert.equal(await cluster.client.get("team", "red").cancelTask(), false);
@@ -94,6 +143,13 @@ test("a calendar that cannot work is refused at once, with what to do", async ()
   for (const [when, message] of [
     [{ cron: "0 0 30 2 *" }, /never matches/],
     [{ cron: "60 * * * *" }, /five fields: minute \(0-59\)/],
+    [{ cron: "0 22-6 * * *" }, /'22-6'.*write 22-6 as 22-23,0-6/],
+    [{ cron: "0 9 * * MONDAY" }, /'MONDAY'/],
+    [{ cron: "0 9 */1 * MON" }, /ambiguous.*put \+ before the weekday/],
+    [{ cron: "0 9 1-7 * */7" }, /ambiguous/],
+    [{ cron: "0 9 */2 * */2" }, /ambiguous/],
+    [{ cron, timeZone: "BST" }, /ambiguous.*name a place/],
+    [{ cron, timeZone: "est" }, /ignores daylight saving time/],
     [{ cron: "* * * * * *" }, /five fields/],
     [{ cron: "" }, /five fields/],
     [{ cron: "2030-01-01T09:00:00" }, /five fields/],
