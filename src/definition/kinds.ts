@@ -3,8 +3,9 @@
  * clients can import them without any CRDT code. `state/` implements them.
  */
 import type { Value } from "../model/value.ts";
+import { checkFlagOptions, refuseArgument, refuseOtherSchema } from "./checks/kind-arguments.ts";
 import type { StandardSchema } from "./checks/standard-schema.ts";
-import { initialOfRecord, initialOfRegister } from "./checks/value-schema.ts";
+import { checkSynchronous, initialOfRecord, initialOfRegister } from "./checks/value-schema.ts";
 import { isStandardSchema } from "./handler.ts";
 import type { RowKey, Table, TableView } from "./table.ts";
 import type { IfUntyped } from "./untyped.ts";
@@ -245,17 +246,25 @@ function declared<K extends { readonly kind: KindName }>(descriptor: K): K {
   return descriptor;
 }
 
+function withoutArgument<K extends KindName>(kind: K, given: unknown): { readonly kind: K } {
+  refuseArgument(kind, given);
+  return declared({ kind });
+}
+
 /** Declares a sum that starts at 0. All concurrent additions count. */
-function counter(): CounterKind {
-  return declared({ kind: "counter" });
+function counter(): CounterKind;
+function counter(given?: unknown): CounterKind {
+  return withoutArgument("counter", given);
 }
 /** Declares a field that keeps the highest number observed. */
-function max(): ExtremeKind {
-  return declared({ kind: "max" });
+function max(): ExtremeKind;
+function max(given?: unknown): ExtremeKind {
+  return withoutArgument("max", given);
 }
 /** Declares a field that keeps the lowest number observed. */
-function min(): ExtremeKind {
-  return declared({ kind: "min" });
+function min(): ExtremeKind;
+function min(given?: unknown): ExtremeKind {
+  return withoutArgument("min", given);
 }
 // Declares a single value whose last write wins. A literal is widened to its base type, so pass a
 // union as a type argument: `crdt.register<"open" | "closed">("open")`.
@@ -273,12 +282,14 @@ function register<T, In = T>(
 ): RegisterKind<T, T | Exclude<In, undefined>>;
 function register<T>(initial: T): RegisterKind<T>;
 function register(first: unknown, initial?: unknown): RegisterKind<unknown> {
-  if (!isStandardSchema(first)) return declared({ kind: "register", default: first });
-  return declared({
-    kind: "register",
-    "~schema": first,
-    default: initialOfRegister(first, initial),
-  });
+  if (isStandardSchema(first))
+    return declared({
+      kind: "register",
+      "~schema": first,
+      default: initialOfRegister(first, initial),
+    });
+  refuseOtherSchema("register", first, initial);
+  return declared({ kind: "register", default: first });
 }
 /**
  * Declares an object that must fit a Standard Schema, and whose fields are written and merged one by
@@ -304,17 +315,21 @@ function record<T extends object>(
  */
 // eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would infer `T` from both
 function record<T extends object>(initial: T & NoInfer<Required<T>>): RecordKind<T>;
-function record(first: object): RecordKind<unknown> {
-  if (!isStandardSchema(first)) return declared({ kind: "record", default: first });
-  return declared({ kind: "record", "~schema": first, default: initialOfRecord(first) });
+function record(first: object, second?: unknown): RecordKind<unknown> {
+  if (isStandardSchema(first))
+    return declared({ kind: "record", "~schema": first, default: initialOfRecord(first) });
+  refuseOtherSchema("record", first, second);
+  return declared({ kind: "record", default: first });
 }
 /** Declares a boolean. `wins` decides between concurrent changes; by default enabling wins. */
 function flag(options: { readonly wins?: "enable" | "disable" | undefined } = {}): FlagKind {
+  checkFlagOptions(options);
   return declared({ kind: "flag", wins: options.wins ?? "enable" });
 }
 /** Declares a set. An element that is concurrently removed and added stays. */
-function set<T>(): SetKind<T> {
-  return declared({ kind: "set" });
+function set<T>(): SetKind<T>;
+function set<T>(given?: unknown): SetKind<T> {
+  return withoutArgument("set", given);
 }
 /** Declares a map of plain values, in which the last write to each key wins. */
 function map<V>(): ValueMapKind<V>;
@@ -332,8 +347,10 @@ function map(of: { readonly kind: "table" }): {
 };
 /** Declares a map whose entries have the kind `of`, as in `crdt.map(crdt.counter())`. */
 function map<L, V, P>(of: Kind<L, V, P>): MapKind<L, P>;
-function map(of?: object): unknown {
-  if (isStandardSchema(of)) return declared({ kind: "value-map", "~schema": of });
+function map(of?: object, second?: unknown): unknown {
+  if (isStandardSchema(of))
+    return declared({ kind: "value-map", "~schema": checkSynchronous("map", of) });
+  refuseOtherSchema("map", of, second);
   return declared(of === undefined ? { kind: "value-map" } : { kind: "map", of });
 }
 /**
@@ -356,20 +373,26 @@ function table<V, K extends RowKey = RowKey, In = V>(
  * is read by ranges, and the tables of one key hold up to 64 MiB.
  */
 function table<V = Value, K extends RowKey = RowKey>(): TableKind<V, K>;
-function table(schema?: StandardSchema): TableKind<unknown> {
-  return declared({ kind: "table", ...(isStandardSchema(schema) && { "~schema": schema }) });
+function table(schema?: unknown): TableKind<unknown> {
+  if (isStandardSchema(schema))
+    return declared({ kind: "table", "~schema": checkSynchronous("table", schema) });
+  refuseOtherSchema("table", schema, undefined);
+  return declared({ kind: "table" });
 }
 /** Declares a text whose concurrent edits merge character by character. */
-function text(): TextKind {
-  return declared({ kind: "text" });
+function text(): TextKind;
+function text(given?: unknown): TextKind {
+  return withoutArgument("text", given);
 }
 /** Declares an ordered list that keeps all concurrent insertions. */
-function list<T = Value>(): ListKind<T> {
-  return declared({ kind: "list" });
+function list<T = Value>(): ListKind<T>;
+function list<T>(given?: unknown): ListKind<T> {
+  return withoutArgument("list", given);
 }
 /** Declares a nested object in which concurrent changes to different places all stay. */
-function document<T extends object = Record<string, Value>>(): DocumentKind<T> {
-  return declared({ kind: "document" });
+function document<T extends object = Record<string, Value>>(): DocumentKind<T>;
+function document<T>(given?: unknown): DocumentKind<T> {
+  return withoutArgument("document", given);
 }
 
 /** The kinds of replicated fields that the `state` of a function can declare. */

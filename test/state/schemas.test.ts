@@ -283,7 +283,7 @@ for (const [flaw, column, message] of [
       .refine(() => Promise.resolve(true)),
     /a promise/,
   ],
-  ["throws", Anything.default(0).transform(() => assert.fail()), /has thrown/],
+  ["throws", Anything.default(0).transform(() => assert.fail("no luck")), /\(no luck\)/],
   ["makes a Date", z.coerce.date().prefault(0), /output\.n: Date is not a value/],
   ["has a random default", z.number().default(Math.random), /\.n: .* another output each time/],
   ["has the time as a default", z.number().default(Date.now), /\.n: .* another output each time/],

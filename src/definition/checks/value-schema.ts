@@ -10,7 +10,14 @@ import { DataError } from "../../model/data-error.ts";
 import { noop } from "../../model/empty.ts";
 import { LatticeError, type InputIssue } from "../../model/error.ts";
 import { checkValue } from "../../model/value-check.ts";
-import { setProperty, type Value } from "../../model/value.ts";
+import { maxValueDepth, setProperty, type Value } from "../../model/value.ts";
+import {
+  clockShiftMs,
+  isTimeOfLoading,
+  noteDeclared,
+  waitForClockTick,
+  withClockShifted,
+} from "./clock-defaults.ts";
 import { plainIssue } from "./schema-refusal.ts";
 import type { SchemaResult, StandardSchema } from "./standard-schema.ts";
 
@@ -36,12 +43,13 @@ export class Misfit {
 
 const defects = {
   promise:
-    "returns a promise, because it is asynchronous or has thrown; check stored values " +
-    "synchronously, and leave asynchronous checks to handler(schema, run)",
-  noValue: "has an output that cannot be stored; use numbers for times, and plain data otherwise",
+    "returns a promise; use a schema that answers at once, as those of Zod, Valibot and ArkType do, " +
+    "and leave asynchronous checks to handler(schema, run)",
+  noValue:
+    "has an output that cannot be stored; use numbers for times, and plain data instead of classes",
   changes:
-    "gives another output each time that it runs; use a constant default, and let the handler " +
-    "write values such as ctx.now()",
+    "gives another output each time that it runs, or depends on the clock; use a constant default, " +
+    "and let the handler write values such as ctx.now()",
   rejectsItself:
     "rejects its own output; make each default and each result of a transform fit, as in " +
     "z.email().nullable().default(null)",
@@ -50,23 +58,48 @@ const defects = {
     "repeated, such as trim, and in Zod, .prefault({}) for an object whose fields have defaults",
 };
 
+/** The defects that have shown in each schema's use, and that no value is to blame for. */
+const lastingDefects = new WeakMap<StandardSchema, string>();
+
+export function lastingDefectOf(schema: StandardSchema): string | undefined {
+  return lastingDefects.get(schema);
+}
+
+function lasting(schema: StandardSchema, misfit: Misfit): Misfit {
+  if (misfit.defect !== undefined) lastingDefects.set(schema, misfit.defect);
+  return misfit;
+}
+
 /** Returns the schema's output for a value. That is `value` itself if the schema changes nothing. */
 export function outputOf(schema: StandardSchema, value: Value | undefined): Value | Misfit {
   const first = run(schema, value);
-  if (first instanceof Misfit) return first;
-  if (value !== undefined && sameValue(value, first)) return value;
-  const completed = withKnownDefaults(schema, value, first);
-  if (completed !== undefined) return completed;
+  if (first instanceof Misfit) return lasting(schema, first);
+  if (!holdsInstance(first)) {
+    if (value !== undefined && sameValue(value, first)) return value;
+    const completed = withKnownDefaults(schema, value, first);
+    if (completed !== undefined) return completed;
+  }
   const output = storable(first);
-  if (output instanceof Misfit) return output;
+  if (output instanceof Misfit) return holdsInstance(first) ? lasting(schema, output) : output;
   const second = run(schema, output);
   if (second instanceof Misfit)
     return new Misfit(second.issue, second.defect ?? defects.rejectsItself);
   const changed = differenceOf(output, second);
   if (changed !== undefined) return new Misfit(changed, defects.changesAgain);
   const misfit = changeBetweenRuns(schema, value, output);
-  if (misfit === undefined) noteDefaults(schema, value, output);
-  return misfit ?? output;
+  if (misfit !== undefined) return lasting(schema, misfit);
+  noteDefaults(schema, value, output);
+  return output;
+}
+
+/** Whether an output has an instance of a class at any depth, which `sameValue` would not notice. */
+function holdsInstance(output: unknown, depth = 0): boolean {
+  if (typeof output !== "object" || output === null || depth > maxValueDepth) return false;
+  if (Array.isArray(output)) return output.some((item) => holdsInstance(item, depth + 1));
+  if (!isPlainObject(output)) return !ArrayBuffer.isView(output);
+  for (const name in output)
+    if (typeof output[name] === "object" && holdsInstance(output[name], depth + 1)) return true;
+  return false;
 }
 
 type Columns = Readonly<Record<string, Value>>;
@@ -102,10 +135,24 @@ function withKnownDefaults(
   return sameValue(completed, output) ? completed : undefined;
 }
 
+/**
+ * Returns the schema of a table or a map.
+ * @throws LatticeError `invalid_argument` if it answers with a promise whatever the value, as Yup does
+ */
+export function checkSynchronous(kind: string, schema: StandardSchema): StandardSchema {
+  noteDeclared(schema);
+  // Zod makes promises only for some values, and its getters may name schemas that do not exist yet.
+  if (schema["~standard"].vendor === "zod") return schema;
+  const output = run(schema, undefined);
+  if (!(output instanceof Misfit) || output.defect === undefined) return schema;
+  throw new LatticeError("invalid_argument", `crdt.${kind}: the schema ${output.defect}`);
+}
+
 /** @throws LatticeError `invalid_argument` unless the schema's output for `{}` can begin a record */
 export function initialOfRecord(schema: StandardSchema): Value {
   const example = 'crdt.record(z.object({ name: z.string().default("") }))';
   const advice = `give each field a default, as in ${example}`;
+  noteDeclared(schema);
   const initial = initialOf(outputOf(schema, {}), "record", advice);
   if (isPlainObject(initial) && Object.keys(initial).length > 0) return initial;
   throw new LatticeError("invalid_argument", `crdt.record: the schema has no fields; ${advice}`);
@@ -117,6 +164,7 @@ export function initialOfRegister(schema: StandardSchema, given: unknown): Value
   const advice =
     "give it an initial value that fits, as in crdt.register(z.int(), 0) or " +
     "crdt.register(z.int().default(0))";
+  noteDeclared(schema);
   return initialOf(outputOf(schema, initial), "register", advice);
 }
 
@@ -132,15 +180,30 @@ function run(schema: StandardSchema, value: Value | undefined): unknown {
   try {
     result = schema["~standard"].validate(value === undefined ? value : copyOf(value));
   } catch (error) {
-    return new Misfit(plainIssue({ message: isError(error) ? error.message : "it has thrown" }));
+    return thrown(error);
   }
   if (isThenable(result)) {
     result.then(undefined, noop);
-    return new Misfit(undefined, defects.promise);
+    return thrownInZod(schema, value) ?? new Misfit(undefined, defects.promise);
   }
   if (result.issues === undefined) return result.value;
   const [first] = result.issues;
   return new Misfit(first && plainIssue(first));
+}
+
+function thrown(error: unknown): Misfit {
+  return new Misfit(plainIssue({ message: isError(error) ? error.message : "it has thrown" }));
+}
+
+/** Zod also returns a promise if a refinement throws. Its own method tells that from an asynchronous one. */
+function thrownInZod(schema: StandardSchema, value: Value | undefined): Misfit | undefined {
+  if (schema["~standard"].vendor !== "zod" || !("safeParse" in schema)) return undefined;
+  try {
+    (schema.safeParse as (value: unknown) => unknown)(value === undefined ? value : copyOf(value));
+  } catch (error) {
+    if (!isError(error) || !error.constructor.name.includes("ZodAsyncError")) return thrown(error);
+  }
+  return undefined;
 }
 
 /** Returns a copy of an output that shares nothing with the schema's defaults. */
@@ -173,8 +236,8 @@ const timeless = new WeakMap<StandardSchema, Set<string>>();
 const timelessMax = 32;
 
 /**
- * Runs the schema on the same value again. Two runs in one millisecond would nearly always hide a
- * default such as `Date.now`, so the schema waits for the next when it first changes a set of columns.
+ * Runs the schema on the same value again. Two runs in a row would nearly always hide a default that
+ * reads the clock, so that is looked for when the schema first changes a set of columns.
  */
 function changeBetweenRuns(
   schema: StandardSchema,
@@ -186,10 +249,41 @@ function changeBetweenRuns(
   const columns = changedColumns(value, output);
   const isNew = known.size < timelessMax && !known.has(columns);
   if (isNew) waitForClockTick();
-  const changed = differenceOf(output, run(schema, value));
+  const changed =
+    differenceOf(output, run(schema, value)) ??
+    (isNew ? changeOverTime(schema, value, output) : undefined);
   if (changed !== undefined) return new Misfit(changed, defects.changes);
   if (isNew) known.add(columns);
   return undefined;
+}
+
+function changeOverTime(
+  schema: StandardSchema,
+  value: Value | undefined,
+  output: Value,
+): InputIssue | undefined {
+  for (const [path, filled] of defaultsIn(value, output))
+    if (isTimeOfLoading(schema, filled)) return { path, message: "" };
+  for (const ms of [clockShiftMs, -clockShiftMs]) {
+    const other = withClockShifted(ms, () => run(schema, value));
+    // A rule such as "lies in the future" may reject the value at one of these times.
+    if (!(other instanceof Misfit)) return differenceOf(output, other);
+  }
+  return undefined;
+}
+
+/** Yields the numbers, texts and booleans that an output has where its input has none, each with its path. */
+function* defaultsIn(
+  value: unknown,
+  output: Value,
+  path: readonly string[] = [],
+): Generator<readonly [path: readonly string[], filled: Value]> {
+  if (typeof output !== "object" || output === null) {
+    if (value === undefined || value === null) yield [path, output];
+  } else if (!ArrayBuffer.isView(output)) {
+    for (const [name, item] of Object.entries(output as Columns))
+      yield* defaultsIn((value as Columns | null | undefined)?.[name], item, [...path, name]);
+  }
 }
 
 /** Describes where an output differs from its input, without the positions of items in arrays. */
@@ -206,14 +300,4 @@ function changedColumns(value: unknown, output: Value): string {
     if (inner !== "") text += `${name}(${inner})`;
   }
   return text;
-}
-
-/** The wait ends after this many readings too, because a test may have stopped the clock. */
-const clockReadingsMax = 100_000;
-
-function waitForClockTick(): void {
-  // eslint-disable-next-line no-restricted-globals -- users' defaults read this very clock
-  const { now } = Date;
-  const began = now();
-  for (let count = 0; count < clockReadingsMax && now() === began; count += 1);
 }

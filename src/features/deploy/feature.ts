@@ -14,11 +14,18 @@ import { codeFunction, CodeStore, historyName } from "./code-store.ts";
 import { Deploys } from "./deploys.ts";
 import { answer, ask, deployOperation } from "./requests.ts";
 import { RunningCode, type CodeWorld } from "./running-code.ts";
+import { schemaFlawsOf } from "./stored-code.ts";
 
 declare module "../../runtime/feature.ts" {
   interface FeatureOptions {
     /** The means to load deployed code. Without them the node accepts no deploys. */
     readonly deploy?: CodeWorld | undefined;
+  }
+}
+
+declare module "../../runtime/hooks.ts" {
+  interface FeatureReports {
+    schemaFlaws(): readonly string[];
   }
 }
 
@@ -35,6 +42,7 @@ export const deployFeature = (runtime: Runtime, { deploy: world }: FeatureOption
       ...store.operations,
       ...answering(deployOperation, ({ input }) => answer(running?.answers, input)),
     },
+    reports: { schemaFlaws: () => schemaFlawsOf(registry) },
     admit: (turn) => {
       if (!isOfCode(turn))
         return running && running.phase !== "running" ? withoutCode(turn, running) : undefined;

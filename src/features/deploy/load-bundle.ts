@@ -5,9 +5,7 @@
 import path from "node:path";
 import { format } from "node:util";
 import { compileFunction, runInNewContext } from "node:vm";
-import type { DefineFunction } from "../../definition/define-function.ts";
 import type { Functions } from "../../definition/function-definition.ts";
-import { withoutRetired } from "../../definition/function-options.ts";
 import { checkFunctionSet, functionsIn } from "../../definition/function-set.ts";
 import type { Timers } from "../../platform/platform.ts";
 import { readableText } from "../../platform/readable-fields.ts";
@@ -70,25 +68,6 @@ export async function loadBundle(
   if (codeFunction in functions) throw new Error(`the name ${codeFunction} is reserved`);
   if (lacksYjs(functions)) await loadYjs();
   return functions;
-}
-
-/**
- * Returns the modules for a bundle that the cluster has stored. Its `defineFunction` drops the options
- * that an older version knew, because nobody can edit that code, and a node that refused it would
- * serve nothing.
- */
-export function forStoredCode(modules: OwnModules): OwnModules {
-  const main = modules["latticework"] as { readonly defineFunction: DefineFunction };
-  return {
-    ...modules,
-    latticework: { ...main, defineFunction: droppingRetired(main.defineFunction) },
-  };
-}
-
-function droppingRetired(define: DefineFunction): unknown {
-  return Object.assign((parts: object): unknown => define(withoutRetired(parts)), {
-    with: (defaults: object) => droppingRetired(define.with(withoutRetired(defaults))),
-  });
 }
 
 /**

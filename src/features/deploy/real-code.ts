@@ -10,10 +10,11 @@ import { residentBytes } from "../../platform/node/crash-witness.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { CrashRecord, holdMs } from "./crash-record.ts";
-import { forStoredCode, loadBundle, loadMsMax, type OwnModules } from "./load-bundle.ts";
+import { loadBundle, loadMsMax, type OwnModules } from "./load-bundle.ts";
 import { Probation } from "./probation.ts";
 import type { History } from "./releases.ts";
 import type { CodeWorld, Running } from "./running-code.ts";
+import { forStoredCode } from "./stored-code.ts";
 
 interface CodeSettings {
   readonly functions: Functions;
