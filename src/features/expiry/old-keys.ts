@@ -36,6 +36,8 @@ export class OldKeys {
   readonly #runtime: Runtime;
   /** The partitions that need a walk, and since when. */
   readonly #due = new Map<PartitionId, number>();
+  /** The partitions in which a change has failed. Walking them again at once would be an endless loop. */
+  readonly #resting = new Set<PartitionId>();
   readonly #counts = new Map<PartitionId, Map<string, OldKeyCount>>();
   /** How the names begin of the keys whose function has a `ttlMs`. */
   #prefixes: readonly string[] = [];
@@ -54,6 +56,7 @@ export class OldKeys {
   partitionChanged(partition: PartitionId, leads: boolean): void {
     const { registry, partitions } = this.#runtime;
     this.#due.delete(partition);
+    this.#resting.delete(partition);
     this.#counts.delete(partition);
     if (!leads) return;
     const names = registry.names.filter((name) => this.#ttlMsOf(name) !== undefined);
@@ -85,7 +88,7 @@ export class OldKeys {
   }
 
   #walkSoon(partition: PartitionId, since = this.#runtime.clusterNow()): void {
-    if (this.#runtime.isHeld() || this.#due.has(partition)) return;
+    if (this.#runtime.isHeld() || this.#due.has(partition) || this.#resting.has(partition)) return;
     this.#due.set(partition, since);
     if (this.#isWalking) return;
     this.#isWalking = true;
@@ -114,7 +117,10 @@ export class OldKeys {
 
   async #retry(partition: PartitionId, since: number): Promise<void> {
     const { scheduler, partitions } = this.#runtime;
+    if (this.#resting.has(partition)) return;
+    this.#resting.add(partition);
     await pause(scheduler, retryMs);
+    this.#resting.delete(partition);
     if (partitions.isPrimary(partition)) this.#walkSoon(partition, since);
   }
 
