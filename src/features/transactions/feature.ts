@@ -53,6 +53,7 @@ export const transactionsFeature: Feature = (runtime) => {
       sweeper.committed(entity);
       coordinator.changes.committed(partition, entity);
     },
+    onPartition: () => sweeper.partitionChanged(),
     // Intents and decisions move with their partitions, so a leaving node need not wait for them.
     pendingWork: (goal) =>
       (goal === "leave" ? branches.count === 0 : sweeper.isIdle)

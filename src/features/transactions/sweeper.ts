@@ -54,6 +54,11 @@ export class Sweeper {
     } else if (this.#keys.size > 0) this.#keys.delete(name);
   }
 
+  /** A partition that this node stops leading reports no more commits, not even its last one. */
+  partitionChanged(): void {
+    if (this.#keys.size > 0) this.#sweepSoon();
+  }
+
   readonly #sweepSoon = (): void => {
     if (this.#isDue) return;
     this.#isDue = true;
