@@ -64,10 +64,11 @@ export function plainProjectOf(
 export async function linksNatively({ roots }: PlainProject): Promise<boolean> {
   for (const root of roots) {
     if (moduleExportsOf(root) === undefined) continue;
-    const code = `import "data:text/javascript,throw true"; import ${JSON.stringify(pathToFileURL(root).href)};`;
+    // Node.js would write to standard error if the thrown value were no object.
+    const code = `import "data:text/javascript,throw { isLinked: true }"; import ${JSON.stringify(pathToFileURL(root).href)};`;
     const url = `data:text/javascript,${encodeURIComponent(code)}`;
     const thrown: unknown = await import(url).catch((error: unknown) => error);
-    if (thrown !== true) return false;
+    if (!Object.hasOwn(Object(thrown) as object, "isLinked")) return false;
   }
   return true;
 }
