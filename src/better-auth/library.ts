@@ -2,7 +2,6 @@
 import * as context from "@better-auth/core/context";
 import * as adapters from "better-auth/adapters";
 import { LatticeError } from "latticework";
-import { warn } from "./warn.ts";
 
 export type Library = Pick<
   typeof context,
@@ -10,7 +9,7 @@ export type Library = Pick<
 > &
   Pick<typeof adapters, "createAdapterFactory">;
 
-/** From this version on, Better Auth drops the `after` hooks of a transaction's discarded run. */
+/** From this version on, Better Auth drops the `after` hooks of a transaction's discarded run, so that none runs twice. */
 const oldestSound = "1.7.8";
 
 /** @throws LatticeError `failed_precondition` if the installed version cannot work */
@@ -20,13 +19,10 @@ export function checkedLibrary(library = { ...context, ...adapters }): Library {
   const installed =
     version === undefined ? "this version of Better Auth" : `Better Auth ${version}`;
   const advice = `Upgrade to ${oldestSound} or later: npm install better-auth@latest`;
-  if (!found.createAdapterFactory || !found.tryGetCurrentAuthEndpointContext) {
+  const isSound = oldestSound.localeCompare(version ?? "", "en", { numeric: true }) <= 0;
+  if (!isSound || !found.createAdapterFactory || !found.tryGetCurrentAuthEndpointContext) {
     const why = `latticework/better-auth does not work with ${installed}. ${advice}`;
     throw new LatticeError("failed_precondition", why);
-  }
-  if (oldestSound.localeCompare(version ?? "", "en", { numeric: true }) > 0) {
-    const why = `with ${installed}, racing sign-ups can run their after hooks twice`;
-    warn(`${why}. ${advice}`);
   }
   return library;
 }

@@ -180,8 +180,7 @@ for (const user of [{}, { modelName: "people", fields: { name: "nick", email: "a
   });
 }
 
-test("a version of Better Auth that cannot work is refused, and one before 1.7.8 gets a warning", (t) => {
-  const warned = t.mock.method(console, "warn", () => undefined);
+test("a version of Better Auth before 1.7.8 is refused", () => {
   const check = (version: string, lacks = {}) =>
     checkedLibrary({ ...checkedLibrary(), getBetterAuthVersion: () => version, ...lacks } as never);
   const lacks = { tryGetCurrentAuthEndpointContext: undefined };
@@ -189,7 +188,6 @@ test("a version of Better Auth that cannot work is refused, and one before 1.7.8
     () => check("1.6.34", lacks),
     /not work with Better Auth 1\.6\.34\. Upgrade to 1\.7\.8/,
   );
-  for (const version of ["1.7.7", "1.7.8", "1.7.30", "1.10.0", "2.0.0-beta.1"]) check(version);
-  assert.equal(warned.mock.callCount(), 1);
-  assert.match(warned.mock.calls[0]!.arguments[0] as string, /Better Auth 1\.7\.7.*twice/);
+  assert.throws(() => check("1.7.7"), /not work with Better Auth 1\.7\.7/);
+  for (const version of ["1.7.8", "1.7.30", "1.10.0", "2.0.0-beta.1"]) check(version);
 });
