@@ -16,7 +16,6 @@ import { tokenAuth } from "../gateway/auth/token-auth.ts";
 import { Gateway } from "../gateway/gateway.ts";
 import { demandOf } from "../gateway/views/demand.ts";
 import type { LatticeError } from "../model/error.ts";
-import type { ExactKeys } from "../model/principal.ts";
 import { checkNodeOptions, type NodeOptions } from "../node/options.ts";
 import { launchRealNode } from "../node/real-world.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
@@ -40,7 +39,7 @@ export type { KnownToken } from "../gateway/auth/token-auth.ts";
 export type { Authenticate, AuthOption, Credentials } from "../runtime/clients/access.ts";
 export type { HttpHeaders } from "../transport/http.ts";
 export type { CertificateSource } from "../transport/node/certificate.ts";
-export type { ExactKeys, Grant, Permission, Principal } from "../model/principal.ts";
+export type { Grant, Permission, Principal } from "../model/principal.ts";
 export type { Session, SessionOptions } from "../definition/calling/session.ts";
 export type { AttachOptions } from "../gateway/attach-options.ts";
 export type { EventStats } from "../features/events/event-stats.ts";
@@ -227,9 +226,7 @@ export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDispo
  * await node.leave();
  * ```
  */
-export async function startNode<F extends Functions>(
-  options: NodeOptions<F, ExactKeys>,
-): Promise<Node<F>> {
+export async function startNode<F extends Functions>(options: NodeOptions<F>): Promise<Node<F>> {
   const settings = checkNodeOptions(options);
   const { logger = "info" } = options;
   keepSpecimens();

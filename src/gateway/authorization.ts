@@ -1,7 +1,11 @@
 /** Authenticates and authorizes HTTP requests. */
 import { nodeAuthorizationHeader } from "../model/address-login.ts";
+import { noop } from "../model/empty.ts";
+import { LatticeError } from "../model/error.ts";
 import { denial, isGranted, type Permission, type Principal } from "../model/principal.ts";
-import { anybody, type Access } from "../runtime/clients/access.ts";
+import type { LatticeNode } from "../node/lattice-node.ts";
+import { anybody, type Access, type Credentials } from "../runtime/clients/access.ts";
+import { StandingLogin } from "../runtime/clients/standing-login.ts";
 import type { HttpRequest } from "../transport/http.ts";
 import type { RoutedRequest } from "./router.ts";
 
@@ -14,13 +18,43 @@ export interface AdmittedRequest extends RoutedRequest {
  * The principal of requests that an application forwards to a node without `auth`. It may use
  * functions, but not administer the cluster.
  */
-const passedOn: Principal = { id: "" };
+const passedOn: Principal = { id: "", grants: [{ may: ["call", "query", "watch"] }] };
 
 /** Authenticates a request. @throws LatticeError `unauthenticated`, `unavailable` */
 export function principalOf(access: Access, http: HttpRequest): Principal | Promise<Principal> {
-  const { headers, remoteAddress } = http;
-  if (access.isOpen) return remoteAddress === "" ? passedOn : anybody;
-  return access.admit({ token: tokenIn(headers), headers, remoteAddress });
+  if (access.isOpen) return http.remoteAddress === "" ? passedOn : anybody;
+  return access.admit(credentialsOf(http));
+}
+
+export function credentialsOf({ headers, remoteAddress }: HttpRequest): Credentials {
+  return { token: tokenIn(headers), headers, remoteAddress };
+}
+
+/** The longest delay that a timer supports, about 25 days. No stream lasts that long. */
+const timerMsMax = 2 ** 31 - 1;
+
+/**
+ * Ends a stream when its reader must present its credentials anew: when they expire, or when `auth`
+ * no longer answers as it did.
+ * @returns a function to call when the stream has ended
+ */
+export function endWithLogin(
+  { access, parts }: LatticeNode,
+  credentials: Credentials,
+  principal: Principal,
+  ended: (error: LatticeError) => void,
+): () => void {
+  if (access.isOpen) return noop;
+  const { clock, timers } = parts.foundation.platform;
+  const standing = new StandingLogin({ access, timers, credentials, principal, ended });
+  const leftMs = Math.max(0, (principal.expiresAt ?? Infinity) - clock.wallNow());
+  const expire = (): void =>
+    ended(new LatticeError("unauthenticated", "your credentials have expired"));
+  const expiry = leftMs > timerMsMax ? undefined : timers.after(leftMs, expire);
+  return () => {
+    standing.stop();
+    expiry?.cancel();
+  };
 }
 
 export function tokenIn(headers: HttpRequest["headers"]): string | undefined {

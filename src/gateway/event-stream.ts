@@ -5,10 +5,9 @@
 import { hash53 } from "../codec/hash53.ts";
 import { valueToJson } from "../codec/value-json.ts";
 import { LatticeError } from "../model/error.ts";
-import type { Principal } from "../model/principal.ts";
 import type { Value } from "../model/value.ts";
 import type { Follower } from "../features/watch/shared-watches.ts";
-import type { Platform, Timer, Timers } from "../platform/platform.ts";
+import type { Timer, Timers } from "../platform/platform.ts";
 import type { HttpAnswer, HttpRequest } from "../transport/http.ts";
 import { problemOf, retryAfterMsDefault, statusOf } from "./problem.ts";
 
@@ -71,24 +70,6 @@ export function takeLastEventId({ headers }: HttpRequest, parameters: URLSearchP
   const parameter = parameters.get("lastEventId") ?? "";
   parameters.delete("lastEventId");
   return String(headers["last-event-id"] ?? "") || parameter;
-}
-
-const timerMsMax = 2 ** 31 - 1;
-
-/**
- * Ends a stream when the principal's credentials expire, so that the reader must present new ones.
- */
-export function endWithCredentials(
-  { clock, timers }: Pick<Platform, "clock" | "timers">,
-  { expiresAt = Infinity }: Principal,
-  stream: Pick<Follower<unknown>, "end">,
-): Timer | undefined {
-  const leftMs = expiresAt - clock.wallNow();
-  // A timer cannot wait that long, and no connection lasts that long.
-  if (leftMs > timerMsMax) return undefined;
-  return timers.after(Math.max(0, leftMs), () => {
-    stream.end(new LatticeError("unauthenticated", "your credentials have expired"));
-  });
 }
 
 export class EventStream implements AsyncIterableIterator<string>, Follower<StreamEvent> {

@@ -15,11 +15,10 @@ import type { Value } from "../model/value.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { Platform, Timers } from "../platform/platform.ts";
 import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
-import type { AdmittedRequest } from "./authorization.ts";
+import { credentialsOf, endWithLogin, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
 import {
   endEvent,
-  endWithCredentials,
   keepAlive,
   keepAliveMs,
   problemEvent,
@@ -44,14 +43,14 @@ export function isOfEvents(
 }
 
 export class EventsRoute {
-  readonly #platform: Pick<Platform, "clock" | "timers">;
+  readonly #platform: Pick<Platform, "timers">;
   /**
    * One watch per key or task, which yields a page with the newest event whenever the key emits
    * one. All HTTP clients that stream the same events share it.
    */
   readonly #watches = new SharedWatches((page) => page as EventPage);
 
-  constructor(platform: Pick<Platform, "clock" | "timers">) {
+  constructor(platform: Pick<Platform, "timers">) {
     this.#platform = platform;
   }
 
@@ -86,9 +85,11 @@ export class EventsRoute {
       node.reader.watch({ functionName, key, query: eventsOperation, input, options: {} });
     const name = JSON.stringify([functionName, key, task]);
     const subscription = this.#watches.follow(name, watch, stream);
-    const expiry = endWithCredentials(this.#platform, principal, stream);
+    const endLogin = endWithLogin(node, credentialsOf(http), principal, (error) =>
+      stream.end(error),
+    );
     stream.onEnd = () => {
-      expiry?.cancel();
+      endLogin();
       subscription.leave();
     };
     return { status: 200, headers: streamHeaders, body: stream };

@@ -22,16 +22,9 @@ import type { Platform } from "../platform/platform.ts";
 import { checkStateReader } from "../runtime/clients/state-access.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { migrationHeader } from "../views/left-out-text.ts";
-import { demand, type AdmittedRequest } from "./authorization.ts";
+import { credentialsOf, demand, endWithLogin, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf, numberOr } from "./call-headers.ts";
-import {
-  endWithCredentials,
-  eventOf,
-  EventStream,
-  refusedId,
-  streamHeaders,
-  takeLastEventId,
-} from "./event-stream.ts";
+import { eventOf, EventStream, refusedId, streamHeaders, takeLastEventId } from "./event-stream.ts";
 import { inputOfQuery, replyAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
@@ -44,10 +37,10 @@ interface Watchable {
 const rateParameter = "maxUpdatesPerSecond";
 
 export class WatchRoute {
-  readonly #platform: Pick<Platform, "clock" | "timers">;
+  readonly #platform: Pick<Platform, "timers">;
   readonly #watches = new SharedWatches(eventOf);
 
-  constructor(platform: Pick<Platform, "clock" | "timers">) {
+  constructor(platform: Pick<Platform, "timers">) {
     this.#platform = platform;
   }
 
@@ -73,9 +66,11 @@ export class WatchRoute {
     const watch = (): Watch<unknown> =>
       handle.with({ ...options, awaitWatches: false }).watch(operation, input);
     const subscription = this.#watches.follow(name, watch, stream);
-    const expiry = endWithCredentials(this.#platform, principal, stream);
+    const endLogin = endWithLogin(node, credentialsOf(http), principal, (error) =>
+      stream.end(error),
+    );
     stream.onEnd = () => {
-      expiry?.cancel();
+      endLogin();
       subscription.leave();
     };
     return { status: 200, headers: streamHeaders, body: stream };

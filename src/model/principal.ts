@@ -5,27 +5,29 @@
 import { LatticeError } from "./error.ts";
 import { shown } from "./shown.ts";
 
-/** The authenticated identity of a client. Write `Principal<ExactKeys>` to name exact keys. */
-export interface Principal<Exact extends ExactKeys = never> {
-  /** The principal's name, 1 to 256 characters; what functions see as `ctx.caller.principal`. */
+/** The authenticated identity of a client. */
+export interface Principal {
+  /**
+   * The principal's name, 1 to 256 characters; what functions see as `ctx.caller.principal`. It must
+   * not begin with `webhook:`.
+   */
   readonly id: string;
-  /** What the principal may do. @default call, query and watch everything */
-  readonly grants?: readonly Grant<Exact>[] | undefined;
+  /** What the principal may do. Everything else is denied. */
+  readonly grants: readonly Grant[];
   /**
    * When the client must present new credentials, in milliseconds since the epoch. Clients are
    * asked for them in time.
-   * @default never
+   * @default never, but `auth` checks the same credentials again every minute
    */
   readonly expiresAt?: number | undefined;
 }
 
 /**
- * Gives a client permissions, optionally limited to certain functions and keys. Write
- * `Grant<ExactKeys>` to name exact keys: the plain type is for code that reads `keys` as strings.
- * A client is refused if `functions` or `keys` is present but `undefined`, because a missing tenant
- * would otherwise open everything.
+ * Gives a client permissions, optionally limited to certain functions and keys. A client is refused
+ * if `functions` or `keys` is present but `undefined`, because a missing tenant would otherwise open
+ * everything.
  */
-export interface Grant<Exact extends ExactKeys = never> {
+export interface Grant {
   readonly may: Permission | readonly Permission[];
   /**
    * The names of the functions that the grant covers. A trailing `*` matches any suffix.
@@ -33,16 +35,17 @@ export interface Grant<Exact extends ExactKeys = never> {
    */
   readonly functions?: string | readonly string[] | undefined;
   /**
-   * The keys that the grant covers. Strings are prefixes, so `"u1"` also covers `u17`, whereas
-   * `{ exact: ["u1"] }` does not.
+   * The keys that the grant covers. A string that ends in `/`, `:` or `}` is a prefix, and any other
+   * is a whole key. `{ exact }` and `{ prefix }` say which is meant, however the strings end. Only
+   * prefixes allow a search.
    * @default all keys
    */
-  readonly keys?: string | readonly string[] | Exact | undefined;
-}
-
-/** Whole keys in a grant. They never allow a search, which always covers a prefix. */
-export interface ExactKeys {
-  readonly exact: string | readonly string[];
+  readonly keys?:
+    | string
+    | readonly string[]
+    | { readonly exact: string | readonly string[] }
+    | { readonly prefix: string | readonly string[] }
+    | undefined;
 }
 
 /**
@@ -62,19 +65,23 @@ export const permissions: readonly Permission[] = [
   "deploy",
 ];
 
-const withoutGrants: readonly Permission[] = ["call", "query", "watch"];
+/** The start of the ids under which webhooks call. */
+export const webhookPrefix = "webhook:";
+
+/** The way out for a principal without grants. */
+export const grantsAdvice =
+  'give it grants: [{ may: ["call", "query", "watch"] }] to use all functions, or [] to use none';
 
 /**
  * Whether a principal has a permission for the given function and key. Cluster-wide permissions
  * ignore both. For a prefix, use `isGrantedForPrefix`.
  */
 export function isGranted(
-  { grants }: Principal<ExactKeys>,
+  { grants }: Principal,
   permission: Permission,
   functionName = "",
   key = "",
 ): boolean {
-  if (grants === undefined) return withoutGrants.includes(permission);
   const isOfCluster =
     permission === "observe" || permission === "operate" || permission === "deploy";
   return grants.some(
@@ -86,12 +93,16 @@ export function isGranted(
 
 /** Whether a principal has a permission for every key that begins with `prefix`. */
 export function isGrantedForPrefix(
-  { id, grants }: Principal<ExactKeys>,
+  { id, grants }: Principal,
   permission: Permission,
   functionName: string,
   prefix: string,
 ): boolean {
-  const byPrefix = grants?.map((grant) => (isExact(grant.keys) ? { ...grant, keys: [] } : grant));
+  const byPrefix = grants.map(({ may, functions, keys }) => ({
+    may,
+    functions,
+    keys: { prefix: partsOf(keys).prefixes },
+  }));
   return isGranted({ id, grants: byPrefix }, permission, functionName, prefix);
 }
 
@@ -103,34 +114,32 @@ export function checkMayList(principal: Principal, functionName: string, prefix:
 
 /** Whether `after` has a permission for all the functions and keys for which `before` has it. */
 export function keepsPermission(
-  before: Principal<ExactKeys>,
-  after: Principal<ExactKeys>,
+  before: Principal,
+  after: Principal,
   permission: Permission,
 ): boolean {
-  const isKept = ({ functions = "*", keys = "" }: Grant<ExactKeys>): boolean => {
-    const [has, texts] = isExact(keys) ? [isGranted, keys.exact] : [isGrantedForPrefix, keys];
+  const isKept = ({ functions = "*", keys }: Grant): boolean => {
+    const { wholes, prefixes } = partsOf(keys);
     // Taken as a name, a pattern such as `room*` matches only the patterns that include it.
     return [functions]
       .flat()
-      .every((name) => [texts].flat().every((text) => has(after, permission, name, text)));
+      .every(
+        (name) =>
+          wholes.every((key) => isGranted(after, permission, name, key)) &&
+          prefixes.every((prefix) => isGrantedForPrefix(after, permission, name, prefix)),
+      );
   };
-  const { grants = [{ may: withoutGrants }] } = before;
-  return grants.filter(({ may }) => includes(may, permission)).every(isKept);
+  return before.grants.filter(({ may }) => includes(may, permission)).every(isKept);
 }
 
 /** Copies what another node needs of a principal, to which `auth` may have added anything. */
 export function plainPrincipal({ id, grants }: Principal): Principal {
-  return { id, grants: grants?.map(({ may, functions, keys }) => ({ may, functions, keys })) };
-}
-
-/** Whether a grant's `keys` are exact ones. On a node, those of any `Principal` may be. */
-function isExact(keys: unknown): keys is ExactKeys {
-  return typeof keys === "object" && keys !== null && "exact" in keys;
+  return { id, grants: grants.map(({ may, functions, keys }) => ({ may, functions, keys })) };
 }
 
 /** Builds the `permission_denied` error for a principal that lacks a grant. */
 export function denial(
-  { id }: Principal,
+  principal: Principal,
   permission: Permission,
   functionName = "",
   key = "",
@@ -139,7 +148,10 @@ export function denial(
     functionName === ""
       ? `${permission === "deploy" ? "to " : ""}the cluster`
       : `${functionName}/${key}`;
-  const message = `${id} may not ${permission} ${target}: it has no grant for that`;
+  const advice = isGranted(withPrefixes(principal), permission, functionName, key)
+    ? ". A string in keys is a whole key unless it ends in /, : or }. If a prefix is meant, write { prefix }"
+    : "";
+  const message = `${principal.id} may not ${permission} ${target}: it has no grant for that${advice}`;
   return new LatticeError(
     "permission_denied",
     message,
@@ -147,12 +159,48 @@ export function denial(
   );
 }
 
+/** Returns a principal in whose `keys` every plain string counts as a prefix. */
+function withPrefixes({ id, grants }: Principal): Principal {
+  const widened = grants.map(({ may, functions, keys }) => ({
+    may,
+    functions,
+    keys: isTexts(keys) ? { prefix: keys } : keys,
+  }));
+  return { id, grants: widened };
+}
+
 function includes(may: Grant["may"], permission: Permission): boolean {
   return typeof may === "string" ? may === permission : may.includes(permission);
 }
 
-function coversKey(keys: Grant<ExactKeys>["keys"], key: string): boolean {
-  return isExact(keys) ? covers(keys.exact, key, Object.is) : covers(keys, key, isBegun);
+function coversKey(keys: Grant["keys"], key: string): boolean {
+  if (keys === undefined || isTexts(keys)) return covers(keys, key, isMeant);
+  return "exact" in keys ? covers(keys.exact, key, Object.is) : covers(keys.prefix, key, isBegun);
+}
+
+/** Sorts a grant's `keys` into whole keys and prefixes. */
+function partsOf(keys: Grant["keys"]): Record<"wholes" | "prefixes", readonly string[]> {
+  if (keys === undefined) return { wholes: [], prefixes: [""] };
+  if (isTexts(keys)) {
+    const texts = [keys].flat();
+    return { wholes: texts.filter((text) => !isPrefix(text)), prefixes: texts.filter(isPrefix) };
+  }
+  return "exact" in keys
+    ? { wholes: [keys.exact].flat(), prefixes: [] }
+    : { wholes: [], prefixes: [keys.prefix].flat() };
+}
+
+function isTexts(keys: unknown): keys is string | readonly string[] {
+  return typeof keys === "string" || Array.isArray(keys);
+}
+
+/** Whether a plain string in `keys` is a prefix: it ends in a separator, or in the brace of a tag. */
+function isPrefix(text: string): boolean {
+  return text.endsWith("/") || text.endsWith(":") || text.endsWith("}");
+}
+
+function isMeant(key: string, text: string): boolean {
+  return key.startsWith(text) && (key.length === text.length || isPrefix(text));
 }
 
 function covers(
@@ -174,6 +222,8 @@ function isBegun(key: string, beginning: string): boolean {
 }
 
 const idLengthMax = 256;
+/** Matches the names that are plainly meant to limit a grant. Other names may be the application's own. */
+const likeLimits = /^(key|function|exact|prefix)$/;
 
 /**
  * Validates a principal's id, expiry and grants.
@@ -184,10 +234,12 @@ export function checkPrincipal(principal: unknown): asserts principal is Princip
   if (typeof id !== "string" || id === "" || id.length > idLengthMax) {
     throw invalid(`id must be a string of 1 … ${idLengthMax} characters, got ${shown(id)}`);
   }
+  if (id.startsWith(webhookPrefix))
+    throw invalid(`ids that begin with ${webhookPrefix} are those of webhooks: choose another`);
   if (expiresAt !== undefined && !(typeof expiresAt === "number" && expiresAt > 0)) {
     throw invalid(`expiresAt must be milliseconds since the epoch, got ${shown(expiresAt)}`);
   }
-  if (grants === undefined) return;
+  if (grants === undefined) throw invalid(`${id} has no grants: ${grantsAdvice}`);
   if (!Array.isArray(grants)) throw invalid(`grants must be a list, got ${shown(grants)}`);
   for (const grant of grants as readonly unknown[]) checkGrant(grant);
 }
@@ -195,6 +247,9 @@ export function checkPrincipal(principal: unknown): asserts principal is Princip
 function checkGrant(grant: unknown): void {
   const fields = record("a grant", grant);
   const { may, functions, keys } = fields;
+  const misspelled = Object.keys(fields).find((name) => likeLimits.test(name));
+  if (misspelled !== undefined)
+    throw invalid(`a grant has ${misspelled}, which would limit nothing: write functions or keys`);
   const blank = ["functions", "keys"].find((name) => name in fields && fields[name] === undefined);
   if (blank !== undefined) {
     throw invalid(
@@ -207,10 +262,16 @@ function checkGrant(grant: unknown): void {
     throw invalid(`may must be of ${permissions.join(", ")}, got ${shown(may)}`);
   }
   if (functions !== undefined) checkTexts("functions", functions);
-  if (isExact(keys)) {
-    checkTexts("keys.exact", keys.exact);
-    if (Object.keys(keys).length > 1) throw invalid("keys has more than exact: use two grants");
-  } else if (keys !== undefined) checkTexts("keys", keys, ", or { exact: [...] }");
+  if (keys !== undefined) checkKeys(keys);
+}
+
+function checkKeys(keys: unknown): void {
+  const isForm = typeof keys === "object" && keys !== null && !Array.isArray(keys);
+  const [form, ...others] = isForm ? Object.keys(keys) : [];
+  if (form !== "exact" && form !== "prefix")
+    checkTexts("keys", keys, ", or { exact } or { prefix }");
+  else if (others.length > 0) throw invalid(`keys has more than ${form}: use two grants`);
+  else checkTexts(`keys.${form}`, record("keys", keys)[form]);
 }
 
 function checkTexts(name: string, texts: unknown, otherForm = ""): void {

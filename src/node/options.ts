@@ -13,7 +13,6 @@ import {
   invalid,
   isRecord,
 } from "../definition/checks/options.ts";
-import type { ExactKeys } from "../model/principal.ts";
 import type { Authenticate, AuthOption } from "../runtime/clients/access.ts";
 import type { Buggify } from "../runtime/buggify.ts";
 import { watchdogModes, type Stall, type WatchdogMode } from "../features/quarantine/stall.ts";
@@ -41,7 +40,7 @@ import {
   type ServerlessSettings,
 } from "./serverless-options.ts";
 
-export interface NodeOptions<F extends Functions = Functions, Exact extends ExactKeys = never>
+export interface NodeOptions<F extends Functions = Functions>
   extends NetworkOptions, ServerlessOptions {
   /**
    * The functions that this node runs, by name. All nodes of a cluster should have the same
@@ -55,7 +54,7 @@ export interface NodeOptions<F extends Functions = Functions, Exact extends Exac
    * refuses it. `tokenAuth` and `jwtAuth` cover the common cases.
    * @default every client may do everything
    */
-  readonly auth?: AuthOption<Exact> | undefined;
+  readonly auth?: AuthOption | undefined;
   /**
    * The number of nodes that must be alive before a cluster is created. A node is ready once that
    * many are alive and have created their partition replicas.
@@ -260,7 +259,7 @@ const rules = {
  * Validates the options of `startNode` and fills in defaults.
  * @throws LatticeError `invalid_argument` that names the option and what it takes
  */
-export function checkNodeOptions(options: NodeOptions<Functions, ExactKeys>): NodeSettings {
+export function checkNodeOptions(options: NodeOptions): NodeSettings {
   const checked = checkOptions("startNode", options, rules, "{ functions }");
   const { auth, minNodes, zone, weight, replicas, acks, dataDir, coldKeys } = checked;
   const { exposeErrors, computeThreads, traceShare, watchdog, onStall } = checked;

@@ -16,7 +16,6 @@ import { beginNode } from "../node/launch.ts";
 import type { Buggify } from "../runtime/buggify.ts";
 import type { FeatureOptions } from "../runtime/feature.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
-import type { ExactKeys } from "../model/principal.ts";
 import { checkNodeOptions, type NodeOptions, type NodeSettings } from "../node/options.ts";
 import type { Logger } from "../platform/platform.ts";
 import { silentLogger } from "../platform/silent-logger.ts";
@@ -59,7 +58,7 @@ export interface SimulatedClusterOptions {
   readonly coldKeys?: boolean;
   /** How many copies must acknowledge a write, for functions that do not set their own `acks`. */
   readonly acks?: Acks;
-  readonly auth?: NodeOptions<Functions, ExactKeys>["auth"];
+  readonly auth?: NodeOptions["auth"];
 }
 
 /** Options for starting a simulated node, including how it finds the others. */

@@ -1,5 +1,4 @@
 /** Runs the `auth` functions of a test, which may take real time, in a simulated cluster. */
-import type { ExactKeys } from "../model/principal.ts";
 import { clearTimeout, setTimeout } from "../platform/node/unfaked.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 import { ofTests, patienceMs, type AuthOption } from "../runtime/clients/access.ts";
@@ -10,10 +9,7 @@ export const testToken = "(the test cluster's own client)";
 const sliceMs = 500;
 
 /** Wraps the `auth` of simulated nodes. It admits the test cluster's own client without asking. */
-export function testAuth(
-  auth: AuthOption<ExactKeys>,
-  time: () => VirtualTime,
-): AuthOption<ExactKeys> {
+export function testAuth(auth: AuthOption, time: () => VirtualTime): AuthOption {
   return (credentials) =>
     credentials.token === testToken ? ofTests : awaitOutside(time(), auth(credentials));
 }

@@ -26,7 +26,6 @@ import type { Value } from "../model/value.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
-import type { ExactKeys } from "../model/principal.ts";
 import { checkFunctions, type NodeOptions } from "../node/options.ts";
 import type { NodeStats, StatsOptions } from "../node/stats.ts";
 import type { NodeStatus } from "../node/status.ts";
@@ -71,7 +70,7 @@ export interface TestClusterOptions<F extends Functions> {
    * Authenticates the clients of `connect({ auth })` and the requests of `fetch`, as in `startNode`.
    * @default every client may do everything, and tokens are ignored
    */
-  readonly auth?: NodeOptions<Functions, ExactKeys>["auth"];
+  readonly auth?: NodeOptions["auth"];
 }
 
 /** A node of a test cluster. The object stays valid across restarts of the node. */

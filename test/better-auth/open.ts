@@ -5,6 +5,7 @@ import { organization } from "better-auth/plugins";
 import { crdt, defineFunction, transaction } from "latticework";
 import { authFunctions, authServer, latticeworkAdapter, userOf } from "latticework/better-auth";
 import { createTestCluster } from "latticework/testing";
+import { userNamed } from "../support/user.ts";
 
 export type Untyped = Record<string, (input: unknown) => Promise<unknown>>;
 
@@ -51,7 +52,9 @@ export async function open(t: TestContext, more: BetterAuthOptions = {}) {
     auth({ token = "" }) {
       const [id = "", until] = token.split(" ");
       if (id === "") return undefined;
-      return id === "server" ? authServer : { id, ...(until && { expiresAt: Number(until) }) };
+      return id === "server"
+        ? authServer
+        : { ...userNamed(id), ...(until && { expiresAt: Number(until) }) };
     },
   });
   t.after(() => cluster[Symbol.asyncDispose]());

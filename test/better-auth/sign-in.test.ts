@@ -181,7 +181,7 @@ test("organizations work, and lose a member whose user is deleted", async (t) =>
   assert.deepEqual(await members(), ["ann"]);
 });
 
-test("a user with the default grants reaches no row, and no secret is in a key or an index", async (t) => {
+test("a user who may use all functions reaches no row, and no secret is in a key or an index", async (t) => {
   const { cluster, signUp, internalAdapter } = await open(t);
   const { token } = await signUp("ann");
   const expiresAt = new Date(Date.now() + hourMs);

@@ -10,6 +10,7 @@ import { requires } from "../support/requires.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";
 import { functions } from "./offline-functions.ts";
 import type * as OfflinePage from "./offline-page.ts";
+import { userNamed } from "../support/user.ts";
 
 declare const start: typeof OfflinePage.start;
 const chromium = requires("chromium");
@@ -20,7 +21,7 @@ const jwtOf = (sub: string) => `e30.${Buffer.from(JSON.stringify({ sub })).toStr
 async function stage(t: TestContext, tokenOf = (user: string) => user) {
   const node = await startNode({
     functions,
-    auth: ({ token }) => ({ id: token === tokenOf("ann") ? "ann" : "bob" }),
+    auth: ({ token }) => userNamed(token === tokenOf("ann") ? "ann" : "bob"),
     listen: { port: 0 },
     logger: "silent",
   });
@@ -142,7 +143,7 @@ async function stageOfGuest(t: TestContext) {
   let count = 0;
   const node = await startNode({
     functions,
-    auth: ({ headers }) => ({ id: String(headers["cookie"] ?? `guest ${++count}`) }),
+    auth: ({ headers }) => userNamed(String(headers["cookie"] ?? `guest ${++count}`)),
     listen: { port: 0 },
     logger: "silent",
   });

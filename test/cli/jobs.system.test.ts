@@ -165,7 +165,7 @@ test("a job needs the grant operate, and a handler also call for its prefix", as
     {
       sha256: hash("sha256", operator),
       id: "bob",
-      grants: [{ may: ["observe", "operate", "call"], keys: "k1" }],
+      grants: [{ may: ["observe", "operate", "call"], keys: { prefix: "k1" } }],
     },
   ]);
   const { run } = await start(t, { auth });

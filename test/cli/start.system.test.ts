@@ -248,7 +248,7 @@ test("a minted token can name exact keys, commas included, beside prefixes", asy
   const flags = "--may call --exact-key a,b --exact-key c --keys public- --json".split(" ");
   const { stdout } = await runCli(["token", "mint", "ann", ...flags]);
   assert.deepEqual((JSON.parse(stdout) as { known: KnownToken }).known.grants, [
-    { may: ["call"], keys: ["public-"] },
+    { may: ["call"], keys: { prefix: ["public-"] } },
     { may: ["call"], keys: { exact: ["a,b", "c"] } },
   ]);
 });

@@ -8,6 +8,8 @@ import { crdt, defineFunction, LatticeError, pipe } from "../../src/entry/main.t
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { DataError } from "../../src/model/data-error.ts";
 import { nextOf } from "../support/next-of.ts";
+import type { Credentials, Principal } from "../../src/entry/node.ts";
+import { userGrants, userNamed } from "../support/user.ts";
 
 const reason = "show/1 is full: try another.";
 const show = defineFunction({
@@ -63,7 +65,7 @@ test("instanceof recognizes the errors of another copy, and still tells subclass
 });
 
 test("a mistake in auth is named, and the node is not blamed", async () => {
-  await using cluster = await createTestCluster({ ...options, auth: () => ({ id: "ann" }) });
+  await using cluster = await createTestCluster({ ...options, auth: () => userNamed("ann") });
   const began = cluster.time.wallNow;
   for (const wrong of [{ token: "secret" }, undefined, 7]) {
     const message = `auth: it must return a string, or null if signed out, got ${typeof wrong}`;
@@ -84,9 +86,9 @@ test("null means signed out, to a client and to a node", async () => {
   const wallNow = (): number => cluster.time.wallNow;
   await using cluster = await createTestCluster({
     ...options,
-    auth: ({ token }) =>
+    auth: ({ token }: Credentials): Principal | null =>
       token !== undefined || admitsGuests
-        ? { id: token ?? "guest", expiresAt: wallNow() + 10_000 }
+        ? { id: token ?? "guest", grants: userGrants, expiresAt: wallNow() + 10_000 }
         : null,
   });
   for (const auth of [null, () => null])

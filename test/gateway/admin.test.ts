@@ -11,6 +11,7 @@ import {
   type NodeEvent,
   type NodeStatus,
 } from "latticework/node";
+import { userGrants } from "../support/user.ts";
 
 const cart = defineFunction({
   state: { items: crdt.counter() },
@@ -111,7 +112,7 @@ test("looking needs the grant to observe, and changing anything the grant to ope
   await using guarded = await startNode({
     ...options,
     auth: tokenAuth([
-      { id: "ann", sha256: sha256(tokens.ann) },
+      { id: "ann", sha256: sha256(tokens.ann), grants: userGrants },
       { id: "eve", sha256: sha256(tokens.eve), grants: [{ may: "observe" }] },
       { id: "max", sha256: sha256(tokens.max), grants: [{ may: ["observe", "operate"] }] },
     ]),

@@ -12,6 +12,7 @@ import { connect } from "../../src/entry/client.ts";
 import { startNode, type Logger } from "../../src/entry/node.ts";
 import { listen } from "./support/listen.ts";
 import { tallyOptions, type TallyFunctions } from "./support/tally.ts";
+import { userNamed } from "../support/user.ts";
 
 const warnings: string[] = [];
 const quiet = (): void => undefined;
@@ -26,7 +27,7 @@ const logger: Logger = {
 const node = await startNode({
   ...tallyOptions,
   logger,
-  auth: () => ({ id: "ann" }),
+  auth: () => userNamed("ann"),
   allowedOrigins: ["https://*.friend.test", "capacitor://localhost", "https://*"],
 });
 const application = createServer(

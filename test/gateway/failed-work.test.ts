@@ -168,7 +168,10 @@ test("the list says so if a sink has stopped, or has been removed", async () => 
 
 test("an observer sees counts, and only the keys that it may list, without messages", async () => {
   const { cluster, list } = await broken();
-  const view = await list("", { id: "ops", grants: [{ may: ["observe", "list"], keys: "z" }] });
+  const view = await list("", {
+    id: "ops",
+    grants: [{ may: ["observe", "list"], keys: { prefix: "z" } }],
+  });
   assert.deepEqual([view.count, view.hiddenCount, view.items.length], [10, 5, 5]);
   assert.doesNotMatch(JSON.stringify(view), /a&b|down|main|charge|"message":|"input"/);
   await cluster.end();

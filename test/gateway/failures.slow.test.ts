@@ -7,15 +7,16 @@ import { until } from "../../scripts/cluster/until.ts";
 import type { FailedView } from "../../src/views/failed-work.ts";
 import type { Views } from "../../src/views/views.ts";
 import { bank, hostileText } from "../support/bank.ts";
+import { userGrants } from "../support/user.ts";
 
 const grants: Readonly<Record<string, readonly Grant[]>> = {
   ops: [{ may: ["observe", "operate"] }],
   reader: [{ may: ["observe", "list", "watch"] }],
   lister: [{ may: ["observe", "list"] }],
-  ann: [{ may: "observe" }, { may: ["list", "watch"], keys: "ann" }],
+  ann: [{ may: "observe" }, { may: ["list", "watch"], keys: { prefix: "ann" } }],
   observer: [{ may: "observe" }],
 };
-const auth = ({ token = "" }: Credentials) => ({ id: token, grants: grants[token] });
+const auth = ({ token = "" }: Credentials) => ({ id: token, grants: grants[token] ?? userGrants });
 const node = await startNode({ functions: bank, auth, logger: "silent", listen: { port: 0 } });
 after(() => node.leave());
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { startNode, type Principal } from "../../src/entry/node.ts";
+import { userGrants, userNamed } from "../support/user.ts";
 
 const room = defineFunction({
   watchState: true,
@@ -13,8 +14,8 @@ const room = defineFunction({
 const functions = { room };
 
 const principals: Readonly<Record<string, Principal>> = {
-  ann: { id: "ann" },
-  reader: { id: "reader", grants: [{ may: ["query", "watch"], keys: "public" }] },
+  ann: userNamed("ann"),
+  reader: { id: "reader", grants: [{ may: ["query", "watch"], keys: { prefix: "public" } }] },
   operator: { id: "operator", grants: [{ may: ["observe", "operate"] }] },
 };
 
@@ -22,7 +23,7 @@ const options = { functions, listen: { port: 0 }, logger: "silent" } as const;
 const node = await startNode({
   ...options,
   auth: ({ token, headers }) => {
-    if (token === "short") return { id: "short", expiresAt: Date.now() + 300 };
+    if (token === "short") return { id: "short", grants: userGrants, expiresAt: Date.now() + 300 };
     if (token === "auditor") return { id: "auditor", grants: [{ may: "observe" }] };
     return principals[token ?? String(headers["cookie"])];
   },

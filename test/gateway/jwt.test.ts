@@ -18,7 +18,7 @@ const inSeconds = (count: number) => Math.floor(Date.now() / 1_000) + count;
 
 function sign(key: KeyObject | Uint8Array, claims: object = {}, kid?: string): Promise<string> {
   const alg = key instanceof Uint8Array ? "HS256" : "ES256";
-  return new SignJWT({ sub: "ann", aud: "app", exp: inSeconds(3_600), ...claims })
+  return new SignJWT({ sub: "ann", aud: "app", grants: [], exp: inSeconds(3_600), ...claims })
     .setProtectedHeader(kid === undefined ? { alg } : { alg, kid })
     .sign(key);
 }
@@ -136,7 +136,7 @@ test("a signature is verified once, and `principal` gets its own claims every ti
   const auth = jwtAuth({
     key: secret,
     audience: "app",
-    principal: ({ roles }) => ({ id: `${(roles as string[]).pop()!} ${++count}` }),
+    principal: ({ roles }) => ({ id: `${(roles as string[]).pop()!} ${++count}`, grants: [] }),
   });
   const token = sign(bytesOf(secret), { roles: ["guest"] });
   for (const id of ["guest 1", "guest 2", "guest 3"]) assert.equal(await outcome(auth, token), id);
@@ -204,18 +204,24 @@ test("a principal ends with its token, unless it names an expiry of its own", as
     const auth = jwtAuth({ key: secret, audience: "app", clockTolerance, principal } as JwtOptions);
     return Promise.resolve(auth({ token, headers: {}, remoteAddress: "" }));
   };
-  const id = "ann";
-  const ending = { id, expiresAt: exp * 1_000 };
-  const frozen = Object.freeze({ id });
-  for (const principal of [frozen, { id, expiresAt: undefined }, Promise.resolve(frozen)])
+  const user = { id: "ann", grants: [] };
+  const ending = { ...user, expiresAt: exp * 1_000 };
+  const frozen = Object.freeze({ ...user });
+  for (const principal of [frozen, { ...user, expiresAt: undefined }, Promise.resolve(frozen)])
     assert.deepEqual(await admit(() => principal), ending);
   assert.deepEqual(await admit(undefined), ending);
-  assert.deepEqual(await admit(() => frozen, 5), { id, expiresAt: (exp + 5) * 1_000 });
+  assert.deepEqual(await admit(() => frozen, 5), { ...user, expiresAt: (exp + 5) * 1_000 });
   for (const expiresAt of [1, Infinity])
-    assert.deepEqual(await admit(() => ({ id, expiresAt })), { id, expiresAt });
-  assert.deepEqual(await admit(() => Object.create({ id, grants: [] }) as object), {
-    ...ending,
-    grants: [],
-  });
+    assert.deepEqual(await admit(() => ({ ...user, expiresAt })), { ...user, expiresAt });
+  assert.deepEqual(await admit(() => Object.create(user) as object), ending);
   assert.equal(await admit(() => undefined), undefined);
+});
+
+test("a token without the claim grants is refused, with the way out", async () => {
+  const token = await sign(bytesOf(secret), { grants: undefined });
+  const auth = jwtAuth({ key: secret, audience: "app" });
+  await assert.rejects(async () => auth({ token, headers: {}, remoteAddress: "" }), {
+    code: "unauthenticated",
+    message: /no claim grants.*principal function/,
+  });
 });

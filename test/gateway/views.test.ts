@@ -6,6 +6,7 @@ import { startNode, type Credentials, type Grant } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import type { Views } from "../../src/views/views.ts";
+import { clusterSecret, userGrants } from "../support/user.ts";
 
 const cart = defineFunction({
   watchState: true,
@@ -15,10 +16,16 @@ const cart = defineFunction({
 const safe = defineFunction({ state: { sum: crdt.counter() }, handlers: {} });
 const grants: Readonly<Record<string, readonly Grant[]>> = {
   ops: [{ may: ["observe", "operate", "list", "watch"] }],
-  ann: [{ may: "observe" }, { may: ["list", "watch"], keys: "ann" }],
+  ann: [{ may: "observe" }, { may: ["list", "watch"], keys: { prefix: "ann" } }],
 };
-const auth = ({ token = "" }: Credentials) => ({ id: token, grants: grants[token] });
-const options = { functions: { cart, safe }, auth, logger: "silent", listen: { port: 0 } } as const;
+const auth = ({ token = "" }: Credentials) => ({ id: token, grants: grants[token] ?? userGrants });
+const options = {
+  functions: { cart, safe },
+  auth,
+  secret: clusterSecret,
+  logger: "silent",
+  listen: { port: 0 },
+} as const;
 const a = await startNode({ ...options, nodeId: "a" });
 const keys = ["ann", "ann/2 ?", "bob"];
 for (const key of keys) await a.get("cart", key).add();

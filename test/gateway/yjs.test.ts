@@ -15,6 +15,7 @@ import { ByteWriter } from "../../src/codec/byte-writer.ts";
 import { MalformedBytes } from "../../src/codec/malformed.ts";
 import { readMessage, stampsIn, writeMessage } from "../../src/gateway/yjs/messages.ts";
 import { yjsClient } from "../support/yjs-client.ts";
+import { userGrants } from "../support/user.ts";
 
 const note = defineFunction({
   state: { body: crdt.text(), page: crdt.list(), isLocked: crdt.register(false) },
@@ -48,7 +49,11 @@ before(async () => {
     logger: "silent",
     auth: ({ token: id }) =>
       id
-        ? { id, grants: grants[id], expiresAt: id === "brief" ? Date.now() + 300 : undefined }
+        ? {
+            id,
+            grants: grants[id] ?? userGrants,
+            expiresAt: id === "brief" ? Date.now() + 300 : undefined,
+          }
         : undefined,
   });
 });

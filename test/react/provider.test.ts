@@ -7,6 +7,7 @@ import { LatticeError } from "../../src/entry/main.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import type { Functions } from "./functions.ts";
 import { container, stage, window } from "./stage.ts";
+import { userNamed } from "../support/user.ts";
 
 const fire = (type: string) => window.dispatchEvent(new window.Event(type));
 
@@ -14,7 +15,9 @@ const fire = (type: string) => window.dispatchEvent(new window.Event(type));
 async function browser(t: TestContext, major = 19) {
   let guestCount = 0;
   const all = await stage(t, major, ({ token }) =>
-    token === undefined ? undefined : { id: token === "guest" ? `guest-${++guestCount}` : token },
+    token === undefined
+      ? undefined
+      : userNamed(token === "guest" ? `guest-${++guestCount}` : token),
   );
   const { kit, cluster, useWatch, useCall, useConnection } = all;
   const world = { cookie: "ann" as unknown, outageCount: 0 };

@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { callStore, watchStore } from "../../src/entry/stores.ts";
 import { stage } from "./stage.ts";
+import { userNamed } from "../support/user.ts";
 
 async function signedIn(t: TestContext) {
-  const all = await stage(t, 19, ({ token = "" }) => ({ id: token }));
+  const all = await stage(t, 19, ({ token = "" }) => userNamed(token));
   const { cluster } = all;
   let user = "ann";
   const client = await cluster.connect({ auth: () => user, direct: false });
@@ -89,7 +90,7 @@ test("a call's error is not shown to the next user", async (t) => {
 });
 
 test("the connection tells a refused login from an outage, until the login works again", async (t) => {
-  const all = await stage(t, 19, ({ token = "" }) => (token ? { id: token } : undefined));
+  const all = await stage(t, 19, ({ token = "" }) => (token ? userNamed(token) : undefined));
   const { cluster } = all;
   let token = "ann";
   const client = await cluster.connect({ auth: () => token, direct: false });

@@ -21,6 +21,7 @@ import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../src/testing/why-busy.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
 import { slowTest } from "../support/is-thorough.ts";
+import { userNamed } from "../support/user.ts";
 
 const tally = defineFunction({
   whenSplit: "serve",
@@ -232,7 +233,7 @@ test("queryMany keeps the result of a key that moves to the asking node meanwhil
 
 test("a peer that forwards watches before it is linked is not taken for a guest", async () => {
   const platform = new VirtualTime({ seed: 1 }).node("n1");
-  const access = new Access(() => ({ id: "guest" }), platform);
+  const access = new Access(() => userNamed("guest"), platform);
   const token = new Access(undefined, platform).ownToken;
   const credentials = { token, headers: {}, remoteAddress: "" };
   await assert.rejects(access.admit(credentials), { code: "unavailable" });

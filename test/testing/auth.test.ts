@@ -4,6 +4,7 @@ import { SignJWT } from "jose";
 import { defineFunction } from "latticework";
 import { jwtAuth } from "latticework/node";
 import { createTestCluster, type TestCluster } from "latticework/testing";
+import { userNamed } from "../support/user.ts";
 
 const door = defineFunction({
   state: {},
@@ -36,7 +37,7 @@ test("auth may ask the cluster who a token belongs to", async () => {
   await using cluster: TestCluster<typeof functions> = await createTestCluster({
     functions,
     nodes: 1,
-    auth: async ({ token = "" }) => ({ id: await cluster.client.get("door", token).owner() }),
+    auth: async ({ token = "" }) => userNamed(await cluster.client.get("door", token).owner()),
   });
   const client = await cluster.connect({ auth: "t1" });
   assert.equal(await client.get("door", "a").who(), "owner of t1");

@@ -4,27 +4,19 @@ import {
   startNode,
   tokenAuth,
   type Authenticate,
-  type Credentials,
-  type ExactKeys,
   type Grant,
   type JwtOptions,
   type KnownToken,
 } from "latticework/node";
 
-// Programs that know only prefixes read them as strings.
-const prefixesOf = (holder?: { readonly grants?: readonly Grant[] | undefined }): string[] =>
-  holder?.grants?.flatMap(({ keys = [] }) => keys) ?? [];
-declare const [known, options, credentials]: [KnownToken, JwtOptions, Credentials];
-prefixesOf(known);
-prefixesOf(options.principal?.({}));
-prefixesOf(await tokenAuth([known])(credentials));
-prefixesOf(await jwtAuth(options)(credentials));
+declare const [known, options]: [KnownToken, JwtOptions];
 
-const grants: Grant<ExactKeys>[] = [
+const grants: Grant[] = [
   { may: "call", keys: { exact: ["u1"] } },
-  { may: "list", keys: "u" },
+  { may: "list", keys: { prefix: "u" } },
+  { may: "list", keys: ["acme/", "u1"] },
 ];
-const auth: Authenticate<ExactKeys> = () => ({ id: "u1", grants });
+const auth: Authenticate = () => ({ id: "u1", grants });
 startNode({ functions: {}, auth });
 startNode({
   functions: {},
@@ -32,5 +24,7 @@ startNode({
 });
 tokenAuth([{ ...known, grants }]);
 jwtAuth({ ...options, principal: () => ({ id: "u1", grants }) });
+// @ts-expect-error -- a principal must have grants
+startNode({ functions: {}, auth: () => ({ id: "u1" }) });
 // @ts-expect-error -- misspelt
 grants.push({ may: "call", keys: { exactly: ["u1"] } });

@@ -3,7 +3,7 @@
  * with.
  */
 import { createHash, randomBytes } from "node:crypto";
-import type { ExactKeys, Grant, KnownToken } from "latticework/node";
+import type { Grant, KnownToken } from "latticework/node";
 import { checkPrincipal } from "../../model/principal.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 
@@ -12,11 +12,10 @@ const tokenBytes = 32;
 export const run: RunVerb = (invocation, terminal) => {
   const [id = ""] = invocation.words;
   const token = randomBytes(tokenBytes).toString("base64url");
-  const grants = grantsOf(invocation);
-  const known: KnownToken<ExactKeys> = {
+  const known: KnownToken = {
     id,
     sha256: createHash("sha256").update(token).digest("hex"),
-    ...(grants === undefined ? {} : { grants }),
+    grants: grantsOf(invocation),
   };
   checkPrincipal(known);
   terminal.result({ token, known }, () => token);
@@ -27,19 +26,17 @@ export const run: RunVerb = (invocation, terminal) => {
   return Promise.resolve();
 };
 
-/**
- * The grants that the options describe. Without options this is `undefined`, which lets the token
- * call, query and watch everything.
- */
-function grantsOf({ options }: Invocation): readonly Grant<ExactKeys>[] | undefined {
+/** The grants that the options describe. By default, the token may call, query and watch everything. */
+function grantsOf({ options }: Invocation): readonly Grant[] {
   const { may, functions, keys, exactKey } = options as Readonly<
     Record<string, readonly string[] | undefined>
   >;
-  if ((may ?? functions ?? keys ?? exactKey) === undefined) return undefined;
   const grant = {
     may: (may ?? ["call", "query", "watch"]) as Grant["may"],
     ...(functions && { functions }),
   };
-  const limited = [keys, exactKey && { exact: exactKey }].filter((some) => some !== undefined);
+  const limited = [keys && { prefix: keys }, exactKey && { exact: exactKey }].filter(
+    (some) => some !== undefined,
+  );
   return limited.length === 0 ? [grant] : limited.map((some) => ({ ...grant, keys: some }));
 }

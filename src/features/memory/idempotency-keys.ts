@@ -9,6 +9,7 @@
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
+import { webhookPrefix } from "../../model/principal.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
 import { endsAheadMsMax } from "../../runtime/turns/retention.ts";
@@ -56,7 +57,7 @@ export class IdempotencyKeys {
   /** Keeps the result of a call with an idempotency key for a day, if there is room. */
   beforeCommit({ request: { metadata, address }, draft }: Turn): void {
     const { memory, clusterNow, platform, scheduler } = this.#runtime;
-    if (metadata.endsAt > clusterNow() + longMs || metadata.principal.startsWith("webhook:"))
+    if (metadata.endsAt > clusterNow() + longMs || metadata.principal.startsWith(webhookPrefix))
       return;
     const { name, partition, functionName } = address;
     if (memory.isTight(partition)) {

@@ -90,12 +90,7 @@ const questions: Readonly<Record<string, Page>> = {
   fields: (node, _, [name = ""]) => json(fieldTypesOf(node.registry.find(name))),
   stats: (node, request) => json(statsFor(node, request)),
   where: (node, _, [functionName = "", ...key]) => json(node.where(functionName, key.join("/"))),
-  events: (node, { principal }) =>
-    eventLines(
-      node.events(),
-      new Visibility(principal, node.registry),
-      node.parts.foundation.platform.timers,
-    ),
+  events: eventLines,
   export: (node, request, [partition = ""]) => exportPartition(node, request, partition),
   past: async (node, request) => json(await pastOf(node, request)),
   "last-change": async (node, request) => json(await lastChangeOf(node, request)),

@@ -1,20 +1,22 @@
 /** The events of a node as server-sent events, one JSON object each. */
-import type { Visibility } from "../../node/reports/visibility.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
 import type { NodeEvent } from "../../runtime/diagnostics/node-event.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
+import { credentialsOf, endWithLogin, type AdmittedRequest } from "../authorization.ts";
 import { keepAlive, keepAliveMs, streamHeaders } from "../event-stream.ts";
 
-export function eventLines(
-  events: AsyncIterableIterator<NodeEvent>,
-  visibility: Visibility,
-  timers: Timers,
-): HttpAnswer {
-  return {
-    status: 200,
-    headers: streamHeaders,
-    body: { [Symbol.asyncIterator]: () => new EventLines(events, visibility, timers) },
+export function eventLines(node: LatticeNode, { http, principal }: AdmittedRequest): HttpAnswer {
+  const events = node.events();
+  const visibility = new Visibility(principal, node.registry);
+  const { timers } = node.parts.foundation.platform;
+  const open = (): EventLines => {
+    const endLogin = endWithLogin(node, credentialsOf(http), principal, () => void lines.return());
+    const lines = new EventLines(events, visibility, timers, endLogin);
+    return lines;
   };
+  return { status: 200, headers: streamHeaders, body: { [Symbol.asyncIterator]: open } };
 }
 
 /**
@@ -25,13 +27,20 @@ class EventLines implements AsyncIterator<string> {
   readonly #events: AsyncIterableIterator<NodeEvent>;
   readonly #visibility: Visibility;
   readonly #timers: Timers;
+  readonly #onEnd: () => void;
   #next: Promise<IteratorResult<NodeEvent>> | undefined;
   #hasBegun = false;
 
-  constructor(events: AsyncIterableIterator<NodeEvent>, visibility: Visibility, timers: Timers) {
+  constructor(
+    events: AsyncIterableIterator<NodeEvent>,
+    visibility: Visibility,
+    timers: Timers,
+    onEnd: () => void,
+  ) {
     this.#events = events;
     this.#visibility = visibility;
     this.#timers = timers;
+    this.#onEnd = onEnd;
   }
 
   async next(): Promise<IteratorResult<string>> {
@@ -44,7 +53,7 @@ class EventLines implements AsyncIterator<string> {
     const event = await this.#orSilence(this.#next);
     if (event === undefined) return { value: keepAlive, done: false };
     this.#next = undefined;
-    if (event.done === true) return { value: undefined, done: true };
+    if (event.done === true) return this.return();
     return {
       value: `data: ${JSON.stringify(this.#visibility.event(event.value))}\n\n`,
       done: false,
@@ -52,6 +61,7 @@ class EventLines implements AsyncIterator<string> {
   }
 
   async return(): Promise<IteratorResult<string>> {
+    this.#onEnd();
     await this.#events.return?.();
     return { value: undefined, done: true };
   }

@@ -6,8 +6,9 @@ import type * as jose from "jose";
 import type { JWTVerifyOptions, KeyObject } from "jose";
 import { invalid } from "../../definition/checks/options.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { ExactKeys, Grant, Principal } from "../../model/principal.ts";
+import { grantsAdvice, type Grant, type Principal } from "../../model/principal.ts";
 import type { Authenticate } from "../../runtime/clients/access.ts";
+import { markAsAuth } from "../../model/auth-mark.ts";
 import { wallNow } from "../../platform/node/real-time.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 import { checkJwtKey, type JwtKey } from "./jwt-key.ts";
@@ -22,7 +23,7 @@ export interface JwtClaims {
   readonly [name: string]: unknown;
 }
 
-export interface JwtOptions<Exact extends ExactKeys = never> {
+export interface JwtOptions {
   /**
    * The key that verifies signatures: the URL of a key set (JWKS), a public key (PEM text, a
    * `CryptoKey` or a `KeyObject`), or a shared secret (bytes, or a string of at least 32 bytes).
@@ -46,9 +47,9 @@ export interface JwtOptions<Exact extends ExactKeys = never> {
   /**
    * Maps a verified token's claims to a principal. Return `undefined` to refuse the token. A
    * principal without `expiresAt` expires with its token.
-   * @default `sub` as the id, and `grants` as the grants
+   * @default the claim `sub` as the id, and the claim `grants` as the grants; both are required
    */
-  readonly principal?: ((claims: JwtClaims) => Principal<Exact> | undefined) | undefined;
+  readonly principal?: ((claims: JwtClaims) => Principal | undefined) | undefined;
 }
 
 const publicAlgorithms = ["RS256", "PS256", "ES256", "EdDSA"];
@@ -67,13 +68,12 @@ interface Verifier {
  * set cannot be fetched, clients get the retryable error `unavailable`.
  * @throws LatticeError `invalid_argument` if an option is invalid
  */
-export function jwtAuth(options: JwtOptions<ExactKeys>): Authenticate;
-export function jwtAuth(options: JwtOptions<ExactKeys>): Authenticate<ExactKeys> {
+export function jwtAuth(options: JwtOptions): Authenticate {
   const key = checkJwtKey(options.key);
   const rules = rulesOf(options, key);
   const lateS = options.clockTolerance ?? 0;
   const principalOf = options.principal ?? defaultPrincipalOf;
-  const principal = async (claims: JwtClaims): Promise<Principal<ExactKeys> | undefined> => {
+  const principal = async (claims: JwtClaims): Promise<Principal | undefined> => {
     const expiresAt = (claims.exp! + lateS) * 1_000;
     // In JavaScript, the application's function may be asynchronous.
     const found = await Promise.resolve(principalOf(claims));
@@ -82,7 +82,7 @@ export function jwtAuth(options: JwtOptions<ExactKeys>): Authenticate<ExactKeys>
   const verified = new VerifiedTokens();
   let library: typeof jose | undefined;
   let verifier: Verifier | undefined;
-  return async ({ token }) => {
+  return markAsAuth(async ({ token }) => {
     if (token === undefined) return undefined;
     library ??= await import("jose");
     try {
@@ -103,11 +103,11 @@ export function jwtAuth(options: JwtOptions<ExactKeys>): Authenticate<ExactKeys>
       }
       throw refusal(error.message);
     }
-  };
+  });
 }
 
 function rulesOf(
-  { audience, issuer, algorithms, clockTolerance = earlyToleranceSDefault }: JwtOptions<ExactKeys>,
+  { audience, issuer, algorithms, clockTolerance = earlyToleranceSDefault }: JwtOptions,
   key: JwtKey,
 ): JWTVerifyOptions & { readonly clockTolerance: number } {
   if (!(typeof audience === "string" || Array.isArray(audience))) {
@@ -160,14 +160,17 @@ function refusal(why: string): LatticeError {
   return new LatticeError("unauthenticated", `the token is refused: ${why}`);
 }
 
-function defaultPrincipalOf({ sub = "", grants }: JwtClaims): Principal<ExactKeys> {
-  return grants === undefined ? { id: sub } : { id: sub, grants: grants as readonly Grant[] };
+function defaultPrincipalOf({ sub = "", grants }: JwtClaims): Principal {
+  if (grants !== undefined) return { id: sub, grants: grants as readonly Grant[] };
+  throw refusal(
+    `it has no claim grants. Add it, or pass jwtAuth a principal function and ${grantsAdvice}`,
+  );
 }
 
 /** Returns the principal if it has an expiry, and otherwise a copy with this one. */
-function withExpiry(principal: Principal<ExactKeys>, expiresAt: number): Principal<ExactKeys> {
+function withExpiry(principal: Principal, expiresAt: number): Principal {
   if (principal.expiresAt !== undefined) return principal;
-  // Spreading skips the getters of a class, and a principal without its grants may do more.
+  // Spreading skips the getters of a class.
   const { id, grants } = principal;
-  return { ...principal, id, ...(grants !== undefined && { grants }), expiresAt };
+  return { ...principal, id, grants, expiresAt };
 }

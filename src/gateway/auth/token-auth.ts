@@ -1,21 +1,22 @@
 /** Authentication by opaque tokens, of which only the hashes are kept. */
+import { markAsAuth } from "../../model/auth-mark.ts";
 import { LatticeError } from "../../model/error.ts";
-import { checkPrincipal, type ExactKeys, type Principal } from "../../model/principal.ts";
+import { checkPrincipal, type Principal } from "../../model/principal.ts";
 import type { Authenticate } from "../../runtime/clients/access.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 
 /** A principal with the hash of its token, as `latticework token mint` prints them. */
-export interface KnownToken<Exact extends ExactKeys = never> extends Principal<Exact> {
+export interface KnownToken extends Principal {
   /** SHA-256 of the token, as 64 hexadecimal digits. */
   readonly sha256: string;
 }
 
 /**
  * Creates an `auth` function that accepts the listed tokens: `startNode({ auth: tokenAuth([{ id:
- * "ann", sha256: "…" }]) })`.
+ * "ann", sha256: "…", grants }]) })`.
  * @throws LatticeError `invalid_argument` if a principal or a hash is malformed
  */
-export function tokenAuth(known: readonly KnownToken<ExactKeys>[]): Authenticate {
+export function tokenAuth(known: readonly KnownToken[]): Authenticate {
   const principals = new Map<string, Principal>();
   for (const { sha256: hash, ...principal } of known) {
     checkPrincipal(principal);
@@ -25,5 +26,7 @@ export function tokenAuth(known: readonly KnownToken<ExactKeys>[]): Authenticate
     }
     principals.set(hash.toLowerCase(), principal);
   }
-  return ({ token }) => (token === undefined ? undefined : principals.get(sha256(token)));
+  return markAsAuth(({ token }) =>
+    token === undefined ? undefined : principals.get(sha256(token)),
+  );
 }

@@ -8,6 +8,7 @@ import { quote } from "../../definition/checks/known-names.ts";
 import { webhookOf } from "../../definition/webhook.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
+import { webhookPrefix } from "../../model/principal.ts";
 import { limits } from "../../model/limits.ts";
 import { readTraceparent } from "../../model/traceparent.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -85,7 +86,7 @@ function submit({ parts }: LatticeNode, name: string, delivery: Delivery): Promi
       address: parts.addresses.of(name, key),
       operation: webhookOperation,
       input: encodeValue({ ...delivery }),
-      metadata: { ...plainMetadata, principal: `webhook:${name}`, trace },
+      metadata: { ...plainMetadata, principal: webhookPrefix + name, trace },
       settle,
     });
   });

@@ -14,13 +14,14 @@ import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import { documentOperation } from "../../model/readings.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { Platform } from "../../platform/platform.ts";
+import type { Credentials } from "../../runtime/clients/access.ts";
 import type {
   SocketRequest,
   SocketRoute,
   SocketTaker,
 } from "../../transport/node/websocket-transport.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
-import { tokenIn } from "../authorization.ts";
+import { endWithLogin, tokenIn } from "../authorization.ts";
 import { decodePart } from "../router.ts";
 import { closeWith, YjsSession } from "./yjs-session.ts";
 
@@ -31,8 +32,6 @@ interface Target {
 }
 
 const prefix = "/yjs/";
-/** The longest delay that a timer supports, about 25 days. */
-const timerMsMax = 2 ** 31 - 1;
 
 export class YjsRoute {
   readonly #platform: Platform;
@@ -68,14 +67,16 @@ export class YjsRoute {
   async #admit({ target, headers, remoteAddress }: SocketRequest): Promise<SocketTaker> {
     const [path = "", ...query] = target.slice(prefix.length).split("?");
     const token = new URLSearchParams(query.join("?")).get("token") ?? tokenIn(headers);
-    const principal = await this.#ready().access.admit({ token, headers, remoteAddress });
+    const credentials = { token, headers, remoteAddress };
+    const principal = await this.#ready().access.admit(credentials);
     const [functionName = "", ...rest] = path.split("/").map(decodePart);
     const key = rest.join("/");
     checkKey(key);
     if (!isGranted(principal, "watch", functionName, key))
       throw denial(principal, "watch", functionName, key);
-    documentsOf(this.#ready().registry.find(functionName));
-    return this.#taker(askerOf(this.#ready(), { functionName, key, principal }), principal);
+    const node = this.#ready();
+    documentsOf(node.registry.find(functionName));
+    return this.#taker(node, credentials, { functionName, key, principal });
   }
 
   #ready(): LatticeNode {
@@ -83,20 +84,19 @@ export class YjsRoute {
     throw new LatticeError("unavailable", "this node is starting or leaving");
   }
 
-  #taker(ask: AskDocument, { expiresAt = Infinity }: Principal): SocketTaker {
-    const { clock, timers } = this.#platform;
+  #taker(node: LatticeNode, credentials: Credentials, target: Target): SocketTaker {
+    const ask = askerOf(node, target);
     return {
       maxFrameBytes: editorLimits.updateBytesMax,
       // After the standard code 1009, the client would reconnect and resend the same update
       // forever.
       tooLargeCode: closeCodes.tooLarge,
       accept: (connection) => {
-        const leftMs = Math.max(0, Math.min(timerMsMax, expiresAt - clock.wallNow()));
-        const expiry = timers.after(leftMs, () =>
-          connection.close(closeCodes.tryLater, "your credentials have expired"),
+        const endLogin = endWithLogin(node, credentials, target.principal, () =>
+          connection.close(closeCodes.tryLater, "your credentials have expired or changed"),
         );
         const session: YjsSession = new YjsSession(this.#platform, connection, ask, () => {
-          expiry.cancel();
+          endLogin();
           this.#sessions.delete(session);
         });
         this.#sessions.add(session);

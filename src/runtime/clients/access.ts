@@ -7,8 +7,8 @@ import type { NodeId } from "../../model/ids.ts";
 import { wellFormed } from "../../model/names.ts";
 import {
   checkPrincipal,
+  grantsAdvice,
   permissions,
-  type ExactKeys,
   type Principal,
 } from "../../model/principal.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
@@ -32,17 +32,17 @@ export interface Credentials {
  * Returns the principal for a client's credentials, or `undefined` to refuse the client. Throwing
  * refuses it too: the client receives the message of a `LatticeError` with the code
  * `unauthenticated`, and other errors are logged. After a network error, or a retryable
- * `LatticeError` such as `unavailable`, the client is asked to try again. Write
- * `Authenticate<ExactKeys>` if grants name exact keys.
+ * `LatticeError` such as `unavailable`, the client is asked to try again. For a principal
+ * without `expiresAt`, the function is called again every minute.
  */
-export type Authenticate<Exact extends ExactKeys = never> = (
+export type Authenticate = (
   credentials: Credentials,
-) => Principal<Exact> | undefined | Promise<Principal<Exact> | undefined>;
+) => Principal | undefined | Promise<Principal | undefined>;
 
 /** An `auth` function as options take it: `null` means signed out, like `undefined`. */
-export type AuthOption<Exact extends ExactKeys = never> = (
+export type AuthOption = (
   credentials: Credentials,
-) => Principal<Exact> | null | undefined | Promise<Principal<Exact> | null | undefined>;
+) => Principal | null | undefined | Promise<Principal | null | undefined>;
 
 /** The principal of every client when authentication is off. It has all permissions. */
 export const anybody: Principal = { id: "", grants: [{ may: permissions }] };
@@ -52,6 +52,11 @@ export const ofNodes: Principal = { id: "", grants: [{ may: permissions }] };
 
 /** The principal of a test cluster's own client. It has all permissions. */
 export const ofTests: Principal = { id: "", grants: [{ may: permissions }] };
+
+/** Whether a principal is one of the three above, which no `auth` of an application has returned. */
+export function isBuiltIn(principal: Principal): boolean {
+  return principal === anybody || principal === ofNodes || principal === ofTests;
+}
 
 /** The timeout of the application's `auth` function. */
 export const patienceMs = 5_000;
@@ -66,7 +71,6 @@ export class Access {
   /** The token that authenticates this node's own watches, here and on its peers. */
   readonly ownToken: string;
   readonly #peerTokens = new Map<NodeId, string>();
-  #hasWarnedOfGrants = false;
 
   constructor(
     authenticate: Authenticate | undefined,
@@ -105,8 +109,7 @@ export class Access {
     try {
       const principal = await this.#ask(this.#authenticate, credentials);
       if (principal === undefined || principal === null) throw refusal(credentials);
-      if (principal !== ofTests) checkPrincipal(principal);
-      this.#warnOfMissingGrants(principal);
+      if (principal !== ofTests) checkAdmitted(principal);
       if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow())
         return withWellFormedId(principal);
       throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
@@ -119,21 +122,6 @@ export class Access {
         "authentication failed: the node's `auth` function failed, and its log says why",
       );
     }
-  }
-
-  /**
-   * `grants: undefined` may be a failed lookup. It is not refused, because it is also the usual way
-   * to give ordinary users the default, as in `grants: isOperator ? [...] : undefined`.
-   */
-  #warnOfMissingGrants(principal: Principal): void {
-    const isMissing = "grants" in principal && principal.grants === undefined;
-    if (!isMissing || this.#hasWarnedOfGrants) return;
-    this.#hasWarnedOfGrants = true;
-    this.#platform.logger.warn(
-      "`auth` returned grants: undefined, which allows calling, querying and watching everything: " +
-        "write grants: [] to allow nothing, or leave it out if you mean that",
-      { principal: principal.id },
-    );
   }
 
   #tryAgain(error: unknown): LatticeError {
@@ -188,6 +176,15 @@ function isPassing(error: unknown, depth = 0): boolean {
   const { code, name, cause } = error as { code?: unknown; name?: unknown; cause?: unknown };
   const isKnown = [code, name].some((word) => typeof word === "string" && passingErrors.test(word));
   return isKnown || isPassing(cause, depth + 1);
+}
+
+/** A missing lookup, as for a suspended user, is no defect of `auth`, so the client is told of it. */
+function checkAdmitted(principal: Partial<Principal>): void {
+  if (typeof principal.id === "string" && principal.grants === undefined) {
+    const message = `the node's \`auth\` has returned ${principal.id} without grants: ${grantsAdvice}`;
+    throw new LatticeError("unauthenticated", message);
+  }
+  checkPrincipal(principal);
 }
 
 /** A peer's watches may arrive before its link does, and `auth` might admit them as a guest's. */

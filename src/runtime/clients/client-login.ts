@@ -1,6 +1,6 @@
 /**
  * Authenticates a client after its hello. No message is buffered in the meantime. The client is
- * asked for new credentials before the current ones expire.
+ * asked for new credentials before the current ones expire, and when `auth` no longer accepts them.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -9,7 +9,8 @@ import type { Platform, Timer } from "../../platform/platform.ts";
 import type { MessageChannel, MessageHandlers } from "../../transport/message-channel.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { credentialsFeature, type HelloMessage, type Message } from "../../wire/messages.ts";
-import type { Access } from "./access.ts";
+import type { Access, Credentials } from "./access.ts";
+import { StandingLogin } from "./standing-login.ts";
 
 /**
  * Credentials are renewed in the last tenth of their lifetime, but at most this many milliseconds
@@ -29,7 +30,7 @@ export interface ClientLoginOptions {
    * `undefined` if it is refused for another reason.
    */
   admitted(principal: Principal): MessageHandlers | undefined;
-  /** Called when the client's renewed credentials have been accepted. */
+  /** Called when the client's credentials, renewed or not, have been accepted again. */
   renewed(principal: Principal): void;
 }
 
@@ -38,6 +39,7 @@ export class ClientLogin implements MessageHandlers {
   readonly #options: ClientLoginOptions;
   #next: MessageHandlers | undefined;
   #principal: Principal | undefined;
+  #standing: StandingLogin | undefined;
   #timer: Timer | undefined;
   #isAsked = false;
   #isClosed = false;
@@ -74,6 +76,7 @@ export class ClientLogin implements MessageHandlers {
   closed(...how: Parameters<MessageHandlers["closed"]>): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#standing?.stop();
     this.#next?.closed(...how);
   }
 
@@ -85,10 +88,11 @@ export class ClientLogin implements MessageHandlers {
     if (this.#next === undefined) this.#timer?.cancel();
     const { access, channel } = this.#options;
     const { headers, remoteAddress } = channel;
-    access.admit({ token, headers, remoteAddress }).then(
+    const credentials = { token, headers, remoteAddress };
+    access.admit(credentials).then(
       (principal) => {
         this.#isAsked = false;
-        if (!this.#isClosed) this.#known(principal);
+        if (!this.#isClosed) this.#known(principal, credentials);
       },
       (error: unknown) => {
         this.#isAsked = false;
@@ -97,7 +101,7 @@ export class ClientLogin implements MessageHandlers {
     );
   }
 
-  #known(principal: Principal): void {
+  #known(principal: Principal, credentials: Credentials): void {
     const change = this.#principal && changeBetween(this.#principal, principal);
     if (change !== undefined) {
       this.#refuse(new LatticeError("unavailable", `${change}: connect again`));
@@ -108,7 +112,30 @@ export class ClientLogin implements MessageHandlers {
     if (this.#next === undefined) this.#next = this.#options.admitted(principal);
     else this.#options.renewed(principal);
     this.#timer?.cancel();
+    this.#standing?.stop();
+    if (this.#next === undefined || this.#isClosed) return;
     if (principal.expiresAt !== undefined) this.#watchExpiry(principal.expiresAt);
+    this.#standing = this.#keep(principal, credentials);
+  }
+
+  #keep(principal: Principal, credentials: Credentials): StandingLogin {
+    const { access, platform } = this.#options;
+    return new StandingLogin({
+      access,
+      timers: platform.timers,
+      credentials,
+      principal,
+      confirmed: (now) => {
+        this.#principal = now;
+        this.#options.renewed(now);
+      },
+      ended: (error) => {
+        // A client can send a new token over its connection, but a new cookie only with the next.
+        if (error.code === "unauthenticated" && credentials.token !== undefined)
+          this.#demandCredentials(limits.helloDeadlineMs, error.message);
+        else this.#refuse(new LatticeError("unavailable", error.message));
+      },
+    });
   }
 
   /**
@@ -124,14 +151,19 @@ export class ClientLogin implements MessageHandlers {
         this.#watchExpiry(expiresAt);
         return;
       }
-      this.#options.channel.send({ type: "renew" });
-      this.#timer = timers.after(renewMs, () => {
-        this.#refuse(
-          this.#isAsked
-            ? new LatticeError("unavailable", "your new credentials are not checked yet: try again")
-            : new LatticeError("unauthenticated", "your credentials have expired"),
-        );
-      });
+      this.#demandCredentials(renewMs, "your credentials have expired");
+    });
+  }
+
+  /** Asks the client for new credentials, and disconnects it unless they are accepted in time. */
+  #demandCredentials(withinMs: number, why: string): void {
+    this.#options.channel.send({ type: "renew" });
+    this.#timer = this.#options.platform.timers.after(withinMs, () => {
+      this.#refuse(
+        this.#isAsked
+          ? new LatticeError("unavailable", "your new credentials are not checked yet: try again")
+          : new LatticeError("unauthenticated", why),
+      );
     });
   }
 

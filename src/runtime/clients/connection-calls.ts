@@ -176,7 +176,7 @@ export class ConnectionCalls implements Origin {
   #check(call: CallMessage): void {
     checkClientCall(call, this.#trustedCaller);
     if (isInternalName(call.operation)) this.#services.calls.checkInternal(call, this.principal);
-    else if (!mayCallAll(this.principal)) this.#services.calls.checkGrants(call, this.principal);
+    else if (this.principal !== anybody) this.#services.calls.checkGrants(call, this.principal);
   }
 
   #mustHold(): boolean {
@@ -263,10 +263,6 @@ function unsendable(
   }
   const why = `it took effect, but its result cannot be sent: ${error.message}`;
   return failureOf(message.id, new LatticeError(error.code, why, { indeterminate: true }), self);
-}
-
-function mayCallAll(principal: Principal): boolean {
-  return principal === anybody || principal.grants === undefined;
 }
 
 /**

@@ -13,6 +13,7 @@ import { startNode, type Node } from "latticework/node";
 import { addressOf, connectPostgres, startPostgres } from "../../../bench/peers/postgres-server.ts";
 import { loadCopyUsers } from "../manual.ts";
 import { differences, runSteps } from "./steps.ts";
+import { clusterSecret } from "../../support/user.ts";
 
 const postgres = await startPostgres();
 
@@ -37,7 +38,7 @@ async function startNodes() {
   const nodes: Node<typeof authFunctions>[] = [];
   while (nodes.length < 3) {
     const [join, auth] = [nodes.map(({ address }) => address), () => authServer];
-    const place = { listen: { port: 0 }, join, partitions: 16 };
+    const place = { listen: { port: 0 }, join, secret: clusterSecret, partitions: 16 };
     nodes.push(await startNode({ functions: authFunctions, auth, logger: "error", ...place }));
   }
   return httpClient({ nodes: nodes.map(({ address }) => address) });

@@ -18,6 +18,7 @@ import { openModule, reloadStored } from "../../support/open-page.ts";
 import { requires } from "../../support/requires.ts";
 import { functions } from "../offline-functions.ts";
 import type * as OfflinePage from "../offline-page.ts";
+import { userNamed } from "../../support/user.ts";
 
 declare const start: typeof OfflinePage.start;
 const chromium = requires("chromium");
@@ -45,7 +46,7 @@ async function stage(t: TestContext, sample: string, auth?: Authenticate) {
   return { node, load };
 }
 
-const byToken: Authenticate = ({ token = "" }) => ({ id: token });
+const byToken: Authenticate = ({ token = "" }) => userNamed(token);
 
 for (const user of [undefined, "ann"]) {
   test(

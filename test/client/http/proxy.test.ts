@@ -13,6 +13,7 @@ import { startNode } from "../../../src/entry/node.ts";
 import { listen } from "../../gateway/support/listen.ts";
 import { counterBehind, errorOf, never, newHost, page, type Fetch } from "./behind.ts";
 import { startShop, type Shop } from "./shop.ts";
+import { userNamed } from "../../support/user.ts";
 
 test("one address is asked again when a request stalls, and a late copy counts for nothing", async () => {
   await using node = await startShop();
@@ -167,7 +168,9 @@ test("redirects are followed, but no credentials go to another origin", async ()
 
 test("a password in the address reaches the proxy, and the token reaches the node", async () => {
   const tokens = new Set<string | undefined>();
-  await using node = await startShop({ auth: ({ token }) => (tokens.add(token), { id: "ann" }) });
+  await using node = await startShop({
+    auth: ({ token }) => (tokens.add(token), userNamed("ann")),
+  });
   const logins = new Set<string | undefined>();
   const server = createServer();
   node.attach(server);

@@ -12,11 +12,12 @@ import { pickPorts } from "../../support/pick-ports.ts";
 import { errorOf } from "./behind.ts";
 import { functions } from "./functions.ts";
 import { startProxy, startShop, type Fault, type Shop } from "./shop.ts";
+import { userNamed } from "../../support/user.ts";
 
 const clientOf = (...nodes: string[]) => httpClient<Shop>({ nodes });
 
 test("handlers and transactions count once through lost answers, with one token", async () => {
-  await using node = await startShop({ auth: ({ token = "" }) => ({ id: token }) });
+  await using node = await startShop({ auth: ({ token = "" }) => userNamed(token) });
   let faults: Fault[] = [];
   using proxy = await startProxy(node.address, (one) =>
     one.kind === "query" ? undefined : faults.shift(),

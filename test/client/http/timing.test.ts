@@ -9,6 +9,7 @@ import { collect } from "../../support/collect.ts";
 import { counterBehind, errorOf, never, newHost, page, type Fetch } from "./behind.ts";
 import type { Shop } from "./shop.ts";
 import { hosts, Link, startGrid, type Job } from "./virtual-grid.ts";
+import { userNamed } from "../../support/user.ts";
 
 const stepMs = 50;
 let nowMs = 0;
@@ -345,10 +346,10 @@ test("a request shares no run of another call, user or input", async (t) => {
   await settled(client.get("ledger", "k").read({ ms: 300 }));
   await settled(client.queryMany("ledger", ["k"], "read", { ms: 300 }));
   const [query, search] = bodies.map((body) => decodeValue(body) as unknown as HttpAttempt);
-  const runCountWith = async (attempt = query!, changes = {}, principal = { id: "ann" }) => {
+  const runCountWith = async (attempt = query!, changes = {}, principal = userNamed("ann")) => {
     takeRunCount();
     const other = encodeValue({ ...attempt, ...changes } as never).slice();
-    const first = ask("a", encodeValue(attempt as never).slice(), { id: "ann" });
+    const first = ask("a", encodeValue(attempt as never).slice(), userNamed("ann"));
     await cluster.settled(Promise.all([first, ask("a", other, principal)]));
     return takeRunCount();
   };
@@ -357,8 +358,8 @@ test("a request shares no run of another call, user or input", async (t) => {
   const options = { readFrom: "linearizable" };
   for (const changes of [{ ageId: "other" }, { input }, { key: "other" }, { options }])
     assert.equal(await runCountWith(query, changes), 2, Object.keys(changes)[0]);
-  assert.equal(await runCountWith(query, {}, { id: "bob" }), 2);
-  const limited = { id: "ann", grants: [{ may: "query", keys: "k" }] };
+  assert.equal(await runCountWith(query, {}, userNamed("bob")), 2);
+  const limited = { id: "ann", grants: [{ may: "query", keys: "k" }] } as const;
   assert.equal(await runCountWith(search, {}, limited), 2);
 });
 

@@ -8,6 +8,7 @@ import { createTestCluster } from "../../../src/entry/testing.ts";
 import { openBank } from "../../features/bucket/bank.ts";
 import { assertEach, edges, numbers, printOf, texts, valid, values } from "./edge-values.ts";
 import { keeper } from "./uses.ts";
+import { userNamed } from "../../support/user.ts";
 
 let isBroken = true;
 const box = defineFunction({
@@ -40,7 +41,7 @@ async function open(t: TestContext) {
   const cluster: any = await createTestCluster({
     functions,
     partitions: 8,
-    auth: ({ token = "" }) => ({ id: texts[token] ?? "ann" }),
+    auth: ({ token = "" }) => userNamed(texts[token] ?? "ann"),
   });
   t.after(() => cluster.close());
   const primaries = Array.from(

@@ -108,7 +108,9 @@ test("rows need the same rights as the state, and OpenAPI lists the readable one
     functions,
     auth: ({ token = "" }) => ({
       id: token,
-      grants: [token === "observe" ? { may: token } : { may: token as "watch", keys: "a" }],
+      grants: [
+        token === "observe" ? { may: token } : { may: token as "watch", keys: { prefix: "a" } },
+      ],
     }),
     listen: { port: 0 },
     partitions: 16,

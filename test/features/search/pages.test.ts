@@ -306,7 +306,11 @@ test("a client needs grants for the prefix and each key, and finds no internal q
   const all = nextOf(cluster.client.find("post", { rank: 1 }).page({ query: "caller" }).watch());
   const caller = { type: "client", id: "", principal: "ann" };
   assert.deepEqual(resultsOf(await all()), [caller]);
-  const grants = [{ may: "list" }, { may: "query", keys: "p1" }, { may: "watch", keys: "p2" }];
+  const grants = [
+    { may: "list" },
+    { may: "query", keys: { prefix: "p1" } },
+    { may: "watch", keys: { prefix: "p2" } },
+  ];
   for (const direct of [true, false]) {
     const client = await cluster.connect({ auth: JSON.stringify(grants), direct });
     const page = (rank: number) => client.find("post", { rank }).page({ query: "caller" });

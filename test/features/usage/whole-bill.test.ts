@@ -12,6 +12,7 @@ import { until } from "../../../scripts/cluster/until.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { startNode, type UsageEvent } from "../../../src/entry/node.ts";
 import { readSleep, writeSleep } from "../../../src/features/usage/sleep-file.ts";
+import { clusterSecret, userNamed } from "../../support/user.ts";
 
 const folder = mkdtempSync(path.join(tmpdir(), "latticework-bill-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -50,7 +51,8 @@ async function start(dataDir?: string, join: readonly string[] = []) {
     logger: "silent",
     dataDir,
     join,
-    auth: () => ({ id: "ann" }),
+    secret: clusterSecret,
+    auth: () => userNamed("ann"),
     usage: { to: (batch) => void events.push(...batch) },
   });
   const call = (handler: string) =>

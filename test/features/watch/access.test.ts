@@ -5,6 +5,7 @@ import { connect, type Client } from "../../../src/entry/client.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { startNode, type Node, type NodeOptions } from "../../../src/entry/node.ts";
 import { nextOf } from "../../support/next-of.ts";
+import { clusterSecret, userNamed } from "../../support/user.ts";
 
 const runs = { count: 0, mine: 0 };
 
@@ -41,7 +42,8 @@ type Functions = typeof functions;
 
 const options: NodeOptions<Functions> = {
   functions,
-  auth: ({ token }) => (token === undefined ? undefined : { id: token }),
+  auth: ({ token }) => (token === undefined ? undefined : userNamed(token)),
+  secret: clusterSecret,
   listen: { port: 0 },
   logger: "silent",
 };

@@ -6,6 +6,7 @@ import { createTestCluster, type TestCluster } from "../../../src/entry/testing.
 import { limits } from "../../../src/model/limits.ts";
 import { slowTest, variants } from "../../support/is-thorough.ts";
 import { nextOf } from "../../support/next-of.ts";
+import { userNamed } from "../../support/user.ts";
 
 const runs = new Map<string, number>();
 const never = (): Promise<number> => new Promise(() => undefined);
@@ -116,7 +117,7 @@ test("a query that never ends by itself ends its watch, at any depth", async () 
 test("each refusal of a watched query counts once, and a welcome watcher causes none", async () => {
   await using cluster = await createTestCluster({
     functions,
-    auth: ({ token = "" }) => ({ id: token }),
+    auth: ({ token = "" }) => userNamed(token),
   });
   const mine = async (auth: string, key: string) =>
     nextOf((await cluster.connect({ auth })).get("seat", key).watch("mine"))();

@@ -12,6 +12,7 @@ import { limits } from "../../../src/model/limits.ts";
 import type { NodeSettings } from "../../../src/node/options.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { nextOf } from "../../support/next-of.ts";
+import { userNamed } from "../../support/user.ts";
 
 const runs = { count: 0, open: 0, mostOpen: 0 };
 
@@ -329,7 +330,10 @@ test("a hot key and a crowd of stale queries are paced", async () => {
 test("each principal gets its own result, and a client that becomes another ends its watches", async () => {
   let now = (): number => Infinity;
   await using stage = await started({
-    auth: ({ token = "" }) => ({ id: token, ...(token === "ben" && { expiresAt: now() + 9_000 }) }),
+    auth: ({ token = "" }) => ({
+      ...userNamed(token),
+      ...(token === "ben" && { expiresAt: now() + 9_000 }),
+    }),
   });
   const { cluster, client, connect, follow, set } = stage;
   now = () => cluster.nodes.get("a")!.platform.clock.wallNow();
@@ -349,7 +353,7 @@ test("each principal gets its own result, and a client that becomes another ends
 });
 
 test("a query that has waited in the backlog is still shared between principals", async () => {
-  await using stage = await started({ auth: ({ token = "" }) => ({ id: token }) }, ["a"]);
+  await using stage = await started({ auth: ({ token = "" }) => userNamed(token) }, ["a"]);
   const { cluster, client, connect, follow } = stage;
   const clients = [client, await connect({ auth: "ben" })];
   const resume = cluster.node("a").parts.turns.pause();

@@ -41,12 +41,22 @@ test("undefined in a list refuses the login", async () => {
     });
 });
 
-test("grants that are undefined give the default, with one warning", async () => {
-  const { admit, logged } = stage({ id: "ann", grants: undefined });
-  for (const principal of [await admit(), await admit()]) assert.equal(principal.id, "ann");
-  assert.equal(logged.length, 1);
-  assert.match(logged[0]!, /grants: undefined.*write grants: \[\]/);
-  const plain = stage({ id: "ann", expiresAt: undefined });
-  await plain.admit();
-  assert.deepEqual(plain.logged, []);
+test("a principal without grants is refused, and its client is told the way out", async () => {
+  const message = /grants: \[\{ may: \["call", "query", "watch"\] \}\]/;
+  for (const principal of [{ id: "ann" }, { id: "ann", grants: undefined }]) {
+    await assert.rejects(stage(principal).admit(), { code: "unauthenticated", message });
+    const known = { ...principal, sha256: "0".repeat(64) };
+    assert.throws(() => tokenAuth([known as never]), { code: "invalid_argument", message });
+  }
+});
+
+test("a webhook's id is refused, and so is a grant whose limit is misspelled", async () => {
+  for (const [principal, message] of [
+    [{ id: "webhook:stripe", grants: [] }, /those of webhooks/],
+    [{ id: "ann", grants: [{ may: "call", key: "ann" }] }, /has key, which would limit nothing/],
+  ] as const) {
+    const { admit, logged } = stage(principal);
+    await assert.rejects(admit(), { code: "unauthenticated" });
+    assert.match(logged.join(), message);
+  }
 });

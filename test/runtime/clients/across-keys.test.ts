@@ -6,6 +6,7 @@ import { crdt, defineFunction, event, on } from "../../../src/entry/main.ts";
 import { startNode, type Grant, type Node } from "../../../src/entry/node.ts";
 import { collect } from "../../support/collect.ts";
 import { nextOf } from "../../support/next-of.ts";
+import { userGrants } from "../../support/user.ts";
 
 const make = (watchState: boolean | undefined) =>
   defineFunction({
@@ -39,7 +40,7 @@ before(async () => {
     functions,
     listen: { port: 0 },
     logger: "silent",
-    auth: ({ token = "" }) => ({ id: token, grants: grants[token] }),
+    auth: ({ token = "" }) => ({ id: token, grants: grants[token] ?? userGrants }),
   });
   await using ben = await as("ben");
   for (const key of ["ann/1", "ben/1"]) await ben.get("open", key).add();
@@ -48,7 +49,7 @@ before(async () => {
 
 after(() => node.leave());
 
-test("a principal without grants searches nothing, and a node everything", async () => {
+test("a principal without the grant list searches nothing, and a node everything", async () => {
   await using ben = await as("ben");
   await assert.rejects(collect(ben.keys("open")), denied);
   await assert.rejects(ben.total("open").then(), denied);

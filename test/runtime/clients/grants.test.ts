@@ -2,9 +2,14 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { crdt, defineFunction, event, pipe } from "latticework";
-import type { ExactKeys, Grant } from "latticework/node";
+import type { Grant } from "latticework/node";
 import { createTestCluster } from "latticework/testing";
-import { checkPrincipal, keepsPermission } from "../../../src/model/principal.ts";
+import {
+  checkPrincipal,
+  isGranted,
+  isGrantedForPrefix,
+  keepsPermission,
+} from "../../../src/model/principal.ts";
 import { nextOf } from "../../support/next-of.ts";
 
 const userOf = (watchState: boolean) =>
@@ -27,26 +32,26 @@ const userOf = (watchState: boolean) =>
   });
 
 const denied = { code: "permission_denied" };
-const grants = new Map<string, readonly Grant<ExactKeys>[]>();
+const grants = new Map<string, readonly Grant[]>();
 const lifeMs = 60_000;
 let now = (): number => 0;
 const cluster = await createTestCluster({
   functions: { user: userOf(true), hidden: userOf(false) },
   partitions: 8,
-  auth: ({ token = "" }) => ({ id: token, grants: grants.get(token), expiresAt: now() + lifeMs }),
+  auth: ({ token = "" }) => ({ id: token, grants: grants.get(token)!, expiresAt: now() + lifeMs }),
 });
 now = () => cluster.time.wallNow;
 after(() => cluster.close());
 for (const name of ["user", "hidden"] as const)
   for (const key of ["u1", "u17"]) await cluster.client.get(name, key).rename("Ann");
 
-const own: Grant<ExactKeys> = {
+const own: Grant = {
   may: ["call", "query", "watch", "list", "observe"],
   keys: { exact: ["u1", ""] },
 };
 const u1 = await connectAs("u1", own);
 
-function connectAs(id: string, ...given: Grant<ExactKeys>[]) {
+function connectAs(id: string, ...given: Grant[]) {
   grants.set(id, given);
   return cluster.connect({ auth: id, direct: false });
 }
@@ -109,6 +114,26 @@ test("an exact key is never taken for a prefix", async () => {
   }
 });
 
+test("a plain string is a prefix only if it ends in a separator or closes a tag", async () => {
+  const plain = {
+    id: "a",
+    grants: [{ may: "list", keys: ["", "u1", "a/", "b:", "{c}"] }],
+  } as const;
+  const keys = ["u1", "u17", "a/1", "b:1", "{c}1", "{c}", "a", "d"];
+  assert.deepEqual(
+    keys.filter((key) => isGranted(plain, "list", "user", key)),
+    ["u1", "a/1", "b:1", "{c}1", "{c}"],
+  );
+  const prefixes = ["", "u1", "a/", "a/1", "{c}"];
+  assert.deepEqual(
+    prefixes.filter((prefix) => isGrantedForPrefix(plain, "list", "user", prefix)),
+    ["a/", "a/1", "{c}"],
+  );
+  await using client = await connectAs("plain", { may: "query", keys: "u1" });
+  await assert.rejects(client.get("user", "u17").shown(), { message: /write \{ prefix \}/ });
+  await assert.rejects(client.get("user", "x").shown(), { message: /no grant for that$/ });
+});
+
 test("a live page takes thousands of exact keys to whichever node runs it", async () => {
   const exact = ["u1", ...Array.from({ length: 3_000 }, (_, at) => `another-${at}`)];
   await using many = await connectAs("many", { may: "list" }, { may: "watch", keys: { exact } });
@@ -120,11 +145,12 @@ test("a live page takes thousands of exact keys to whichever node runs it", asyn
   }
 });
 
-test("malformed exact keys are refused", () => {
+test("malformed keys are refused", () => {
   for (const keys of [
     {},
     { exact: undefined },
     { exact: [1] },
+    { prefix: undefined },
     { exact: [], prefix: "a" },
     [{ exact: [] }],
     null,
@@ -157,7 +183,7 @@ test("the copies of a deleted key report no state, by which the console recogniz
 });
 
 test("a watch ends when renewed credentials no longer allow it, and the others go on", async () => {
-  await using client = await connectAs("moved", { may: "watch", keys: "u1" });
+  await using client = await connectAs("moved", { may: "watch", keys: { prefix: "u1" } });
   const kept = nextOf(client.get("user", "u1").watch("shown"));
   const lost = nextOf(client.get("user", "u17").watch("shown"));
   await Promise.all([kept(), lost()]);
@@ -175,9 +201,11 @@ test("a permission is kept only by grants that are at least as wide", () => {
   const widening = [
     { functions: "room", keys: { exact: "u1" } },
     { functions: "room", keys: { exact: ["u17", "u1"] } },
-    { functions: "room", keys: "u1" },
-    { functions: "room*", keys: "u1" },
-    { functions: ["r*"], keys: ["u"] },
+    { functions: "room", keys: ["u17", "u1", "u2"] },
+    { functions: "room", keys: ["u17", "u1", "u2", "u/"] },
+    { functions: "room", keys: { prefix: ["u1", "u2", "u/"] } },
+    { functions: "room*", keys: { prefix: ["u1", "u2", "u/"] } },
+    { functions: ["r*"], keys: { prefix: "u" } },
     {},
   ].map((limits) => ({ id: "a", grants: [{ may: "watch" as const, ...limits }] }));
   for (const [from, before] of widening.entries())

@@ -9,6 +9,7 @@ import { protocol } from "../../../src/model/version.ts";
 import { clientFrameLimits } from "../../../src/wire/codecs/client-codecs.ts";
 import { LinkEncoder } from "../../../src/wire/codecs/link-codec.ts";
 import { startNode, type Credentials, type Node, type Principal } from "../../../src/entry/node.ts";
+import { clusterSecret, userGrants, userNamed } from "../../support/user.ts";
 
 const other = defineFunction({
   state: {},
@@ -49,9 +50,9 @@ const lobby = defineFunction({
 const remembered: string[] = [];
 
 const principals: Record<string, Principal | undefined> = {
-  ann: { id: "ann" },
-  ben: { id: "ben" },
-  voter: { id: "voter", grants: [{ may: "call", functions: "ro*", keys: ["a", "b"] }] },
+  ann: userNamed("ann"),
+  ben: userNamed("ben"),
+  voter: { id: "voter", grants: [{ may: "call", functions: "ro*", keys: { prefix: ["a", "b"] } }] },
   reader: { id: "reader", grants: [{ may: ["query", "watch"], functions: "room" }] },
 };
 const seen: Credentials[] = [];
@@ -65,10 +66,17 @@ before(async () => {
     const { token = "" } = credentials;
     if (token === "broken") throw new Error("the database is away");
     if (revoked.has(token)) return undefined;
-    if (token.startsWith("short")) return { id: "short", expiresAt: Date.now() + 600 };
+    if (token.startsWith("short"))
+      return { id: "short", grants: userGrants, expiresAt: Date.now() + 600 };
     return principals[token];
   };
-  const options = { functions, auth, listen: { port: 0 }, logger: "silent" } as const;
+  const options = {
+    functions,
+    auth,
+    secret: clusterSecret,
+    listen: { port: 0 },
+    logger: "silent",
+  } as const;
   const first = await startNode(options);
   const second = await startNode({ ...options, join: [first.address] });
   nodes = [first, second];
@@ -206,7 +214,7 @@ test("a client that is not known yet cannot make the node keep what it sends", a
     logger: "silent",
     auth: async () => {
       await asked;
-      return { id: "ann" };
+      return userNamed("ann");
     },
   });
   const socket = new WebSocket(slow.address);

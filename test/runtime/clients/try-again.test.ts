@@ -11,13 +11,14 @@ import { LatticeError } from "../../../src/model/error.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { tallyOptions } from "../../gateway/support/tally.ts";
 import { yjsClient } from "../../support/yjs-client.ts";
+import { userNamed } from "../../support/user.ts";
 
 let failure: Error | undefined;
 const failedTokens = new Set<string | undefined>();
 const node = await startNode({
   ...tallyOptions,
   auth({ token }) {
-    if (failure === undefined) return { id: "ann" };
+    if (failure === undefined) return userNamed("ann");
     failedTokens.add(token);
     throw failure;
   },

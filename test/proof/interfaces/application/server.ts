@@ -6,6 +6,7 @@ import { createServer } from "node:http";
 import express from "express";
 import { crdt, defineFunction } from "../../../../src/entry/main.ts";
 import { startNode, type Credentials, type Principal } from "../../../../src/entry/node.ts";
+import { userNamed } from "../../../support/user.ts";
 
 const room = defineFunction({
   state: { people: crdt.set<string>(), votes: crdt.map(crdt.register("")) },
@@ -34,8 +35,8 @@ const [scripts = "", port, isOpen] = process.argv.slice(2);
 
 function auth({ headers }: Credentials): Principal | undefined {
   const name = /(?:^|; )user=(\w+)/.exec(String(headers["cookie"]))?.[1];
-  if (name === undefined) return isOpen === "open" ? { id: "anybody" } : undefined;
-  return { id: name };
+  if (name === undefined) return isOpen === "open" ? userNamed("anybody") : undefined;
+  return userNamed(name);
 }
 
 if (port !== undefined) {

@@ -6,6 +6,7 @@ import { patienceMs } from "../../../../scripts/cluster/patience.ts";
 import { bundle } from "../../../../scripts/programs/bundle.ts";
 import { CliProcess } from "../../../cli/cli-process.ts";
 import type { functions } from "./functions.ts";
+import { clusterSecret } from "../../../support/user.ts";
 
 export type Shop = Awaited<ReturnType<typeof openShop>>;
 
@@ -13,7 +14,7 @@ const skus = ["tea", "coffee", "milk", "bread", "honey"];
 
 export async function openShop(options: { nodes: number; customers: number; grantsAll: boolean }) {
   const [file = ""] = await bundle(["test/proof/interfaces/console/functions.ts"]);
-  const env = { SHOP_GRANTS: options.grantsAll ? "all" : "" };
+  const env = { SHOP_GRANTS: options.grantsAll ? "all" : "", LATTICEWORK_SECRET: clusterSecret };
   const nodes: CliProcess[] = [];
   const start = async (...join: string[]): Promise<string> => {
     const words = ["--id", `node-${nodes.length + 1}`, "--cluster", "shop", "--log", "silent"];

@@ -43,7 +43,7 @@ const everything: readonly Grant[] = [
 const grantsOf = new Map<string, readonly Grant[]>([
   ["operator", everything],
   ["observer", [{ may: "observe" }]],
-  ["alice", [{ may: ["call", "watch", "list"], functions: "cart", keys: "alice" }]],
+  ["alice", [{ may: ["call", "watch", "list"], functions: "cart", keys: { prefix: "alice" } }]],
 ]);
 
 export const auth: Authenticate = ({ token = "" }) => {

@@ -2,6 +2,7 @@
 import { crdt, defineFunction } from "../../../../src/entry/main.ts";
 import { startNode, type Credentials, type Principal } from "../../../../src/entry/node.ts";
 import { LoadMeter } from "../../../../scripts/cluster/reports/load-report.ts";
+import { userGrants } from "../../../support/user.ts";
 
 export interface LockedNodeReport {
   readonly address?: string;
@@ -30,9 +31,9 @@ const [secret, isOpen] = process.argv.slice(2);
 /** The control admits everybody. */
 function auth({ token }: Credentials): Principal | undefined {
   if (token === "voter" || isOpen === "open") {
-    return { id: "voter", ...(isOpen === "open" ? {} : { grants: [pollOnly] }) };
+    return { id: "voter", grants: isOpen === "open" ? userGrants : [pollOnly] };
   }
-  return token === "expired" ? { id: "late", expiresAt: 1 } : undefined;
+  return token === "expired" ? { id: "late", grants: userGrants, expiresAt: 1 } : undefined;
 }
 
 const pollOnly = { may: ["call", "query", "watch"], functions: "poll" } as const;
