@@ -59,7 +59,7 @@ export class FunctionsFile {
     const exported = await this.#loader.importFile(this.#file).catch((error: unknown) => {
       throw new UsageError(`${this.#file} cannot be loaded: ${reasonOf(error)}`);
     });
-    return programOf(this.#file, exported, this.#options.warn);
+    return programOf(this.#file, exported);
   }
 
   /** The user's files in the cache of `require`, except addons, which cannot be loaded twice. */

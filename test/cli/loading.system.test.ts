@@ -329,14 +329,20 @@ test("deploy warns of a computed import that matches no file", async () => {
   assert.match(warnings.join("\n"), /texts.*did not match any files, so it will fail on the nodes/);
 });
 
-test("an export that is nearly named auth is pointed out, unless there is one", async () => {
-  const warnings: string[] = [];
-  for (const more of ["", "export const auth = Auth;"]) {
-    const main = `export const functions = []; export const Auth = () => null; ${more}`;
-    const warn = (text: string): void => void warnings.push(text);
-    await new FunctionsFile(project({ "main.ts": main }), { warn }).load();
+test("an export that is plainly a misnamed auth is refused, unless auth is exported too", async () => {
+  const load = (exports: string) => {
+    const main = `import { tokenAuth } from "latticework/node"; export const functions = []; ${exports}`;
+    return new FunctionsFile(project({ "main.ts": main })).load();
+  };
+  for (const misnamed of [
+    "export const Auth = () => null;",
+    "export const operators = tokenAuth([]);",
+    "export default { auth: () => null };",
+  ]) {
+    await assert.rejects(load(misnamed), /only an export named auth.*rename it/);
+    await load(`${misnamed} export const auth = undefined;`);
   }
-  assert.match(warnings.join("\n"), /^callers are not authenticated: .* exports Auth,.*$/);
+  await load("export const author = () => null; export const authentication = {};");
 });
 
 test("deploy says that auth is not applied, however the file exports it", async () => {
