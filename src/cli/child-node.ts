@@ -1,5 +1,19 @@
 /** The child processes in which `dev` and `start --scale` run their nodes. Each command has its own restart policy. */
 import { fork, type ChildProcess, type Serializable } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { linkSecretOption, type WithLinkSecret } from "../model/link-secret.ts";
+
+/** Passes the secret in the environment, because every account can read a process's arguments. */
+const secretVariable = "LATTICEWORK_LINK_SECRET";
+/** The secret with which the children of this process link, if they have `auth` and no other. */
+const linkSecret = randomBytes(32).toString("base64url");
+
+/** Returns the option that lets a child link to its siblings, and hides it from the user's code. */
+export function takeLinkSecret(): WithLinkSecret {
+  const secret = process.env[secretVariable];
+  Reflect.deleteProperty(process.env, secretVariable);
+  return { [linkSecretOption]: secret };
+}
 
 /** How a process ended: its exit code, or the name of a signal. */
 export type Ending = number | string;
@@ -35,7 +49,9 @@ export class ChildNode<ToNode extends Serializable, FromNode> {
 
   /** @param words the child's command-line arguments */
   constructor(words: readonly string[], events: ChildEvents<FromNode>) {
-    this.#child = fork(process.argv[1]!, words);
+    this.#child = fork(process.argv[1]!, words, {
+      env: { ...process.env, [secretVariable]: linkSecret },
+    });
     const startedAt = performance.now();
     // A failure to start the child, or to send to one that has died, is followed by `close`.
     this.#child.on("error", () => undefined);

@@ -10,6 +10,7 @@ import {
   type Checked,
 } from "../definition/checks/options.ts";
 import type { LatticeError } from "../model/error.ts";
+import { linkSecretOption, type WithLinkSecret } from "../model/link-secret.ts";
 import { checkNodeId } from "../model/names.ts";
 import { parseAddress } from "../transport/address.ts";
 import { hostDefault } from "../transport/binding.ts";
@@ -52,7 +53,7 @@ export interface NetworkOptions {
    * The secret that all nodes of the cluster share: at least 32 random bytes as text, such as
    * `openssl rand -base64 32` prints. Nodes prove that they know it without sending it. To rotate
    * it, pass `[new, old]`.
-   * @default none: any process that reaches the port can join
+   * @default none: a node with `auth` stays alone, and any process that reaches another can join
    */
   readonly secret?: string | readonly [string, string] | undefined;
   /**
@@ -68,7 +69,7 @@ export interface NetworkOptions {
   readonly allowedOrigins?: readonly string[] | undefined;
   /**
    * Serves other machines even without `secret` or `auth`. Use it only on trusted networks: without
-   * `secret`, traffic between nodes is not encrypted.
+   * `secret`, traffic between nodes is not encrypted. Nodes with `auth` still need a secret to link.
    * @default false
    */
   readonly insecure?: boolean | undefined;
@@ -84,6 +85,11 @@ export interface NetworkSettings {
   readonly join: readonly string[];
   /** The cluster's secrets, the current one first. The list is empty if there is no secret. */
   readonly secrets: readonly string[];
+  /**
+   * What peers must prove to a node that has `auth` and no `secret`. Unlike a secret, it neither opens
+   * the node to other machines nor marks its bucket.
+   */
+  readonly linkSecret?: string | undefined;
   readonly tls: CertificateSource | undefined;
   readonly allowedOrigins: readonly string[];
   readonly insecure: boolean;
@@ -137,7 +143,13 @@ const portRule = { ...integer(0, 65_535), default: 7_400 };
 
 /** Validates the network options and fills in defaults. @throws LatticeError `invalid_argument` */
 export function checkNetworkOptions(
-  { nodeId, listen = {}, advertise, tls }: NetworkOptions,
+  {
+    nodeId,
+    listen = {},
+    advertise,
+    tls,
+    [linkSecretOption]: linkSecret,
+  }: NetworkOptions & WithLinkSecret,
   { join = [], secret = [], allowedOrigins = [], insecure }: Checked<typeof networkRules>,
 ): NetworkSettings {
   if (!isRecord(listen)) throw refusal("listen must be an object such as { port: 7400 }");
@@ -155,6 +167,7 @@ export function checkNetworkOptions(
     port: checkOption("startNode", "listen.port", listen.port, portRule),
     fd: checkOption("startNode", "listen.fd", listen.fd, integer(0)),
     secrets: typeof secret === "string" ? [secret] : secret,
+    linkSecret,
     tls: checkCertificate(tls),
   };
 }

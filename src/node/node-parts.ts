@@ -459,7 +459,7 @@ export class NodeParts {
       platform,
       timers: this.scheduler,
       transport,
-      hasSecret: this.settings.secrets.length > 0,
+      hasSecret: this.settings.secrets.length > 0 || this.settings.linkSecret !== undefined,
       events: this.#wiring.linkEvents(this),
       local: () => this.#local(),
       judgeHello: (peer) => this.cluster.judgeHello(peer),

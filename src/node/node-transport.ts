@@ -23,7 +23,8 @@ export function nodeTransport(
   { onRequest, onSocket }: Pick<WebSocketTransportOptions, "onRequest" | "onSocket"> = {},
   { port, certificate = certificateOf(settings, platform) }: Prepared = {},
 ): WebSocketTransport {
-  const { secrets, cluster, auth, insecure } = settings;
+  const { linkSecret, cluster, auth, insecure } = settings;
+  const secrets = linkSecret === undefined ? settings.secrets : [linkSecret];
   const allowedOrigins = new AllowedOrigins(settings.allowedOrigins);
   if (allowedOrigins.unusable.length > 0) {
     platform.logger.warn(
@@ -34,6 +35,7 @@ export function nodeTransport(
   }
   const policy: PortPolicy = {
     secret: secrets.length === 0 ? undefined : new ClusterSecret(secrets, cluster),
+    isSecretForLinks: linkSecret !== undefined,
     certificate,
     servesClients: auth !== undefined,
     allowedOrigins,

@@ -1,4 +1,5 @@
 /** Starts a node in this process: with ports, files, threads, and the features that need them. */
+import { invalid } from "../definition/checks/options.ts";
 import { threadedGzip } from "../features/bucket/format/gzip.ts";
 import { openStore } from "../features/bucket/stores/open-store.ts";
 import { ThreadPool } from "../features/compute/thread-pool.ts";
@@ -45,10 +46,11 @@ export async function launchRealNode(
 ): Promise<{ readonly node: LatticeNode; readonly transport: WebSocketTransport }> {
   const { platform, gateway, connectToWatch } = surroundings;
   const { fd, idle, dataDir, computeThreads: threads } = given;
+  const linkSecret = linkSecretOf(given, platform);
   const { featureOptions, functions } = await prepareFeatures(given, surroundings);
   const inherited = fd === undefined ? undefined : await InheritedSocket.take(fd);
   const bound = inherited && { host: inherited.address.address, port: inherited.address.port };
-  const settings = { ...given, functions, ...bound };
+  const settings = { ...given, functions, linkSecret, ...bound };
   const visits = idle && new Visits(idle.afterMs);
   const use = visits && { visits, callCount: 0 };
   try {
@@ -82,6 +84,25 @@ export async function launchRealNode(
     featureOptions.deploy?.close();
     throw error;
   }
+}
+
+/**
+ * A peer sees all data without any grant. So a node with `auth` and no `secret` demands one all the
+ * same: that of the command that has started it, or one that nobody else knows.
+ * @throws LatticeError `invalid_argument` if the node expects peers, and could never link to them
+ */
+function linkSecretOf(
+  { auth, secrets, linkSecret, join, minNodes }: NodeSettings,
+  { ids }: Pick<NodePlatform, "ids">,
+): string | undefined {
+  if (auth === undefined || secrets.length > 0) return undefined;
+  if (linkSecret !== undefined) return linkSecret;
+  if (join.length === 0 && minNodes <= 1) return ids.unique() + ids.unique();
+  throw invalid(
+    "startNode",
+    "a node with auth accepts no peers without a secret: make one with `latticework secret new`, " +
+      "and give it to all nodes (option secret, LATTICEWORK_SECRET)",
+  );
 }
 
 /**

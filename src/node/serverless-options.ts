@@ -52,7 +52,6 @@ export interface ServerlessSettings {
 interface OtherSettings {
   readonly functions: object;
   readonly auth: unknown;
-  readonly secrets: readonly string[];
   readonly insecure: boolean;
   readonly dataDir: string | undefined;
   readonly bucket: object | undefined;
@@ -95,13 +94,12 @@ export function checkServerlessOptions(
   };
 }
 
-function checkDeploys({ functions, auth, secrets, insecure }: OtherSettings): void {
-  // Without a secret, a stranger can join as a node, and needs no grant.
-  if (insecure && (auth === undefined || secrets.length === 0)) {
+function checkDeploys({ functions, auth, insecure }: OtherSettings): void {
+  if (insecure && auth === undefined) {
     throw invalid(
       "startNode",
       "with acceptDeploys (--accept-deploys) and insecure, anybody on the network could run code " +
-        "here: give the nodes a secret and auth",
+        "here: give the nodes auth",
     );
   }
   if (codeFunction in functions) {

@@ -115,6 +115,16 @@ test("with --data-dir the state outlasts all nodes, and dev itself", async (t) =
   assert.equal(await callAt(address, "add"), 3);
 });
 
+test("nodes with auth link without a secret, and auth is not removed by a reload", async (t) => {
+  const auth = `export const auth = () => ({ id: "ann", grants: [{ may: "call" }] });`;
+  writeFileSync(file, `${functionsFile}\n${auth}`);
+  const dev = startDev(t, "--nodes", "2");
+  assert.equal(await callAt((await listed(dev, 0)).address, "add"), 1);
+  assert.equal(await callAt((await listed(dev, 1)).address, "add"), 2);
+  change(auth, "");
+  await dev.said(/auth was removed: restart dev/);
+});
+
 test("dev says once which variables .env.local decides, without their values", async (t) => {
   const [env, local] = [path.join(folder, ".env"), path.join(folder, ".env.local")];
   t.after(() => [env, local].forEach((each) => rmSync(each)));

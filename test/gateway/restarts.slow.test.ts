@@ -14,6 +14,7 @@ import { startNode } from "../../src/entry/node.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { listen } from "./support/listen.ts";
 import { tallyOptions, type TallyFunctions } from "./support/tally.ts";
+import { clusterSecret } from "../support/user.ts";
 
 const soon = (holds: () => boolean) => until(String(holds), patienceMs, holds);
 
@@ -152,6 +153,7 @@ test("a restarted node that waits for another names it, but only to operators", 
     ...tallyOptions,
     nodeId: "a",
     listen: { port },
+    secret: clusterSecret,
     auth: ({ token }: { readonly token?: string | undefined }) => ({
       id: "someone",
       grants: token === "operator" ? [{ may: ["observe" as const] }] : [],
@@ -159,7 +161,12 @@ test("a restarted node that waits for another names it, but only to operators", 
   };
   {
     await using first = await startNode({ ...options, dataDir: `${folder}/a` });
-    await using second = await startNode({ ...tallyOptions, nodeId: "b", join: [first.address] });
+    await using second = await startNode({
+      ...tallyOptions,
+      nodeId: "b",
+      secret: clusterSecret,
+      join: [first.address],
+    });
     // The copy is what a power cut would leave, once the folder names the second node.
     const [log = ""] = readdirSync(`${folder}/a`).filter((name) => name.startsWith("log-"));
     const written = () =>

@@ -75,6 +75,7 @@ test("what is not said has its default", () => {
     advertise: undefined,
     join: [],
     secrets: [],
+    linkSecret: undefined,
     tls: undefined,
     allowedOrigins: [],
     auth: undefined,

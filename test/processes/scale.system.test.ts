@@ -115,3 +115,16 @@ test("nodes that cannot start end the command with their reason", async (t) => {
   ]);
   assert.deepEqual([stderr.includes("exports no functions"), how], [true, 2]);
 });
+
+test("nodes with auth link without a secret, which a bucket then does not demand", async (t) => {
+  const auth = `export const auth = () => ({ id: "ann", grants: [{ may: "call" }] });`;
+  const project = new Project(t, { "functions.mjs": `${functions}\n${auth}` });
+  const flags = ["--port", await pickTwoPorts(), "--bucket", `file://${project.at("bucket")}`];
+  for (const count of [1, 2]) {
+    const node = await project.start(...flags, "--scale", "2");
+    const get = await project.connect([node]);
+    assert.equal(await get("worker", "a", { acks: 2 })["work"]!(0), count);
+    await stop(node);
+    assert.doesNotMatch(node.process.output, /node:internal/);
+  }
+});

@@ -7,10 +7,11 @@ import { until } from "../../scripts/cluster/until.ts";
 import type { UsageEvent } from "../../src/entry/node.ts";
 import { isThorough } from "../support/is-thorough.ts";
 import { Project } from "./project.ts";
+import { clusterSecret } from "../support/user.ts";
 
 const functions = `
   import { crdt, defineFunction } from "latticework";
-  export const auth = ({ token }) => ({ id: token });
+  export const auth = ({ token }) => ({ id: token, grants: [{ may: ["call", "query", "watch"] }] });
   export const meter = defineFunction({
     deadlineMs: 300000,
     state: { n: crdt.counter() },
@@ -34,6 +35,7 @@ async function billOf(project: Project): Promise<Bill["rows"]> {
 
 test("the calls of three principals, a tenth of them retried, are billed as each made them", async (t) => {
   const project = new Project(t, { "functions.mjs": functions });
+  project.env = { ...project.env, LATTICEWORK_SECRET: clusterSecret };
   const nodes = await project.startThree("--usage-file", "usage.ndjson");
   const unit = isThorough ? 10_000 : 1_000;
   const made = { ann: 5 * unit, bob: 3 * unit, cy: 2 * unit };

@@ -4,11 +4,13 @@ import type { Functions } from "latticework";
 import { startNode } from "latticework/node";
 import { tuneCollector } from "../../platform/node/collector.ts";
 import type { LogLevel } from "../../platform/platform.ts";
+import { takeLinkSecret } from "../child-node.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { reportFailure } from "../failure.ts";
 import { FunctionsFile } from "../functions-file.ts";
 import type { NodeProgram } from "../node-program.ts";
 import { outliveHandlers } from "../start/outlive-handlers.ts";
+import { secretFromEnvironment } from "../start/secret-from-environment.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 import { devLogger } from "./dev-logger.ts";
 import { EnvFile } from "./env-file.ts";
@@ -35,6 +37,7 @@ export const run: RunVerb = async (invocation, terminal) => {
 };
 
 async function runNode({ words: [name = ""], options }: Invocation): Promise<ExitCode> {
+  const ofParent = takeLinkSecret();
   const loader = new Loader(name);
   let program = await loader.load();
   const { functions, auth } = program;
@@ -42,7 +45,10 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
   const log = { level: options["log"] as LogLevel };
   const node = await startNode({
     functions,
-    auth: auth && ((credentials) => (program.auth ?? auth)(credentials)),
+    ...ofParent,
+    auth: auth && ((credentials) => program.auth!(credentials)),
+    // Only nodes with `auth` need a secret, to link to those of another command.
+    secret: auth && secretFromEnvironment(),
     cluster: options["cluster"] as string,
     listen: { port: Number(port) },
     join: (options["join"] ?? []) as readonly string[],
@@ -56,11 +62,10 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
   const reload = async (): Promise<Reloaded> => {
     try {
       const next = await loader.load();
+      if ((auth === undefined) !== (next.auth === undefined))
+        throw new Error(`auth was ${auth === undefined ? "added" : "removed"}: restart dev`);
       await node.reload(next.functions);
       const warnings = [...stateChanges(program.functions, next.functions)];
-      if ((auth === undefined) !== (next.auth === undefined)) {
-        warnings.push("adding or removing auth takes effect when you restart dev");
-      }
       program = next;
       return { warnings };
     } catch (error) {

@@ -6,6 +6,7 @@ import { LatticeError, type Functions } from "latticework";
 import { startNode, type Node } from "latticework/node";
 import { tuneCollector } from "../../platform/node/collector.ts";
 import { importProject } from "../../loader/import-project.ts";
+import { takeLinkSecret } from "../child-node.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { programOf, type NodeProgram } from "../node-program.ts";
 import { UsageError } from "../usage-error.ts";
@@ -29,11 +30,12 @@ export async function runNode(
   onReady: (node: Node<Functions>) => void,
 ): Promise<void> {
   outliveHandlers();
+  const ofParent = takeLinkSecret();
   try {
     // The module may wait for something that never comes.
     const program = await Promise.race([importProgram(file), once(signal, "abort")]);
     if (Array.isArray(program)) return;
-    const node = await startNode({ ...nodeOptionsOf(program, flags), signal });
+    const node = await startNode({ ...nodeOptionsOf(program, flags), ...ofParent, signal });
     tuneCollector();
     onReady(node);
     await node.stopped;

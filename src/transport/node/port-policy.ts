@@ -25,6 +25,8 @@ import { proofHeader } from "./link-proof.ts";
 
 export interface PortPolicy {
   readonly secret?: ClusterSecret | undefined;
+  /** Whether the secret only keeps strangers from linking, and the port otherwise acts as without one. */
+  readonly isSecretForLinks?: boolean | undefined;
   /** Whether to serve other machines even without TLS or authentication. */
   readonly insecure?: boolean | undefined;
   /** The certificate for clients that connect over TLS. Links between nodes need none. */
@@ -37,8 +39,12 @@ export interface PortPolicy {
 }
 
 /** Whether a port on this host speaks TLS with other machines. */
-export function isEncrypted(host: string, { secret }: PortPolicy): boolean {
-  return !isLoopbackHost(host) && secret !== undefined;
+export function isEncrypted(host: string, policy: PortPolicy): boolean {
+  return !isLoopbackHost(host) && encryptsLinks(policy);
+}
+
+export function encryptsLinks({ secret, isSecretForLinks }: PortPolicy = {}): boolean {
+  return secret !== undefined && isSecretForLinks !== true;
 }
 
 export interface Refusal {

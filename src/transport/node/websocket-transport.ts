@@ -35,7 +35,7 @@ import { ending } from "./failure.ts";
 import { attachGuarded } from "./first-frame.ts";
 import { AcceptingProof, DiallingProof, proofHeader } from "./link-proof.ts";
 import { addressesBehind, lookupReachable } from "./name-lookup.ts";
-import type { PortPolicy } from "./port-policy.ts";
+import { encryptsLinks, type PortPolicy } from "./port-policy.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
 import { shareServer, type HttpServer } from "./shared-server.ts";
 import {
@@ -133,7 +133,7 @@ export class WebSocketTransport implements Transport {
 
   /** Expands a host name or a `dns+srv://NAME` address into the addresses to dial. */
   resolve(address: string): Promise<readonly string[]> {
-    return addressesBehind(address, this.#policy?.secret === undefined ? "ws" : "wss");
+    return addressesBehind(address, encryptsLinks(this.#policy) ? "wss" : "ws");
   }
 
   dial(address: string, handlers: ConnectionHandlers, options: DialOptions = {}): Connection {

@@ -1,4 +1,4 @@
-/** Without a secret, only programs of this machine may join as nodes, whoever else reaches the port. */
+/** Without a secret, only programs of this machine may join as nodes, and only a node without `auth`. */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { test } from "node:test";
@@ -26,21 +26,33 @@ function greet(address: string, headers: Record<string, string>): Promise<string
 }
 
 test("a node's hello is not heard from a page, a proxy or an application's server", async () => {
-  await using node = await startNode({
-    ...tallyOptions,
-    cluster: "relayed",
-    auth: () => undefined,
-  });
+  await using node = await startNode({ ...tallyOptions, cluster: "relayed" });
   const server = createServer();
   node.attach(server);
   using application = await listen(server);
   assert.equal(await greet(node.address, {}), "heard");
   assert.equal(await greet(`${application.url}/lattice`, {}), 4401);
-  for (const headers of [
-    { host: "app.test" },
-    { origin: "http://localhost:3000" },
-    { "x-forwarded-for": "192.0.2.1" },
-  ]) {
+  for (const headers of [{ origin: "http://localhost:3000" }, { "x-forwarded-for": "192.0.2.1" }]) {
     assert.equal(await greet(node.address, headers), 4401);
   }
+});
+
+const guarded = { ...tallyOptions, cluster: "relayed", auth: () => undefined };
+
+test("a node with auth hears no node without a secret, even if it is insecure", async () => {
+  for (const insecure of [false, true]) {
+    await using node = await startNode({ ...guarded, insecure });
+    for (const headers of [{}, { host: "app.test" }])
+      assert.equal(await greet(node.address, headers), 4401);
+  }
+});
+
+test("a node with auth and no secret does not start if it expects peers", async () => {
+  await using open = await startNode({ ...tallyOptions, cluster: "relayed" });
+  const refusal = {
+    code: "invalid_argument",
+    message: /no peers without a secret.*LATTICEWORK_SECRET/,
+  };
+  await assert.rejects(startNode({ ...guarded, join: [open.address] }), refusal);
+  await assert.rejects(startNode({ ...guarded, minNodes: 2 }), refusal);
 });
