@@ -312,7 +312,7 @@ exports.layers = {
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */
 exports.featureUses = {
   backup: ["timers", "events", "deploy", "search", "tasks", "unique"],
-  broadcast: ["watch"],
+  broadcast: ["documents", "watch"],
   bucket: ["backup", "deploy"],
   connectors: ["events"],
   deploy: ["migration", "search"],

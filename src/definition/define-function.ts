@@ -13,7 +13,9 @@ import type {
 } from "./contexts.ts";
 import {
   checkDocuments,
+  checkMayListen,
   type DocumentOptions,
+  type DocumentRule,
   type DocumentSettings,
   type OnEdit,
 } from "./documents.ts";
@@ -126,6 +128,7 @@ export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
 export type Connections = Partial<Published<Readonly<Record<string, EventType>>, AnyIndex>> & {
   readonly follows?: readonly Subscription[];
   readonly documents?: DocumentSettings | undefined;
+  readonly mayListen?: DocumentRule<Shape> | undefined;
   readonly tasks?: Tasks;
 };
 
@@ -163,6 +166,12 @@ export type OtherParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions & {
   readonly documents?: DocumentOptions<NoInfer<S>> | undefined;
   /** Inspects each client edit of a document before it takes effect, and can refuse it. */
   readonly onEdit?: OnEdit<NoInfer<S>> | undefined;
+  /**
+   * Which clients may hear a key's broadcasts, if the nodes have `auth`. It is checked when a client
+   * begins to listen, and before each broadcast.
+   * @default all if `watchState` is true, and otherwise none
+   */
+  readonly mayListen?: DocumentRule<NoInfer<S>> | undefined;
 };
 
 /** The argument of `defineFunction` for a stateless function. */
@@ -333,6 +342,7 @@ function define(
     readonly follows?: unknown;
     readonly documents?: unknown;
     readonly onEdit?: unknown;
+    readonly mayListen?: unknown;
     readonly tasks?: unknown;
   },
 ): unknown {
@@ -370,6 +380,7 @@ function define(
     events: checkEvents({ ...parts, handlers }, (): AnyFunction => definition as AnyFunction),
     follows: checkFollows(handlers, parts.follows),
     documents: checkDocuments(state as Shape, parts),
+    mayListen: checkMayListen(parts.mayListen),
     tasks: checkTasks(parts.tasks),
     // A function without state has no owners, so a split never keeps it from running.
     settings: Object.freeze(isStateless ? { ...settings, whenSplit: "serve" } : settings),

@@ -1,4 +1,4 @@
-/** The options that control clients' access to a function's texts, lists and documents. */
+/** The options that control clients' access to a function's documents and broadcasts. */
 import type { Caller } from "./contexts.ts";
 import type { Plain, Shape, View } from "./kinds.ts";
 import { checkOptions, invalid, milliseconds } from "./checks/options.ts";
@@ -6,7 +6,7 @@ import { hasDocument } from "./checks/shape.ts";
 import { timerDelayMsMax } from "./timers.ts";
 
 /**
- * Who may access a document: everyone, no one, or the callers that a synchronous predicate accepts.
+ * Who may access a document, or hear broadcasts: everyone, no one, or the callers that a synchronous predicate accepts.
  * Callers also need the usual permissions (grants).
  */
 export type DocumentRule<S> =
@@ -67,6 +67,12 @@ const rule = {
     typeof value === "boolean" || typeof value === "function",
   default: false,
 };
+
+/** Validates the option `mayListen`. @throws LatticeError `invalid_argument` */
+export function checkMayListen(mayListen: unknown): DocumentRule<Shape> | undefined {
+  if (mayListen === undefined || rule.accepts(mayListen)) return mayListen;
+  throw invalid("defineFunction", `mayListen must be ${rule.wanted}`);
+}
 
 /** Validates the `documents` and `onEdit` options. @throws LatticeError `invalid_argument` */
 export function checkDocuments(

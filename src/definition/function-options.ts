@@ -39,8 +39,9 @@ export interface FunctionOptions {
    */
   readonly deadlineMs?: number | undefined;
   /**
-   * Whether clients can `watch()` the whole state and read its `events()`. If false, they see only
-   * what queries return. Principals with the grants `observe` and `operate` always see the state.
+   * Whether clients can `watch()` the whole state, and read its `events()` and `broadcasts()`. If false,
+   * they see only what queries return, and the broadcasts that `mayListen` allows.
+   * Principals with the grants `observe` and `operate` always see the state.
    * @default true, but false if the cluster authenticates clients (`startNode({ auth })`)
    */
   readonly watchState?: boolean | undefined;
@@ -113,6 +114,7 @@ const parts = {
   follows: undefined,
   documents: undefined,
   onEdit: undefined,
+  mayListen: undefined,
   tasks: undefined,
 };
 
@@ -148,13 +150,14 @@ export type StatefulOption =
   | "eventsKept"
   | "eventsKeptMs"
   | "version";
-type StatefulPart = "onExpire" | "index" | "events" | "follows" | "tasks";
+type StatefulPart = "onExpire" | "index" | "events" | "follows" | "tasks" | "mayListen";
 const ofState: readonly (StatefulOption | StatefulPart)[] = [
   "onExpire",
   "index",
   "events",
   "follows",
   "tasks",
+  "mayListen",
   "eventsKept",
   "eventsKeptMs",
   "acks",

@@ -128,7 +128,8 @@ type HandleBroadcasts<S, N> =
           /**
            * Yields what this key's handlers pass to `ctx.broadcast` from now on, each at most once.
            * It survives lost connections and nodes, but misses what was sent meanwhile. A slow
-           * reader misses the oldest. Nothing checks that the values are of the type `T`.
+           * reader misses the oldest. Nothing checks that the values are of the type `T`. With
+           * `auth`, it fails with `permission_denied` unless `mayListen` or `watchState` allows it.
            */
           broadcasts<T = Value>(): AsyncIterable<T>;
         };

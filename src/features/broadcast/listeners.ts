@@ -1,7 +1,7 @@
 /**
  * Tracks this node's broadcast listeners by key. Listeners normally connect to the key's primary.
- * For clients that cannot reach it, it subscribes at the primary once per key and relays the
- * broadcasts.
+ * For clients that cannot reach it, it subscribes at the primary and relays the broadcasts: once per
+ * key, or once per key and principal if only the primary can tell who may listen.
  *
  * Nothing is buffered: a listener misses broadcasts while its connection is congested.
  */
@@ -20,6 +20,7 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { WatchMessage } from "../../wire/messages.ts";
 import { crowding } from "../watch/subscriptions/limits.ts";
 import type { LinkId } from "../watch/subscriptions/watcher.ts";
+import { isOpenToAll, judgedAs, judgeOf, type Judge } from "./access.ts";
 
 /** Identifies a listener by its connection and its watch id. */
 interface ListenerId {
@@ -29,10 +30,14 @@ interface ListenerId {
 
 interface Listener extends ListenerId {
   readonly audience: Audience;
+  /** The id by which the listener is judged, or "" if it may hear everything. */
+  readonly principal: string;
 }
 
 /** The listeners of one key. */
 interface Audience {
+  /** Its name in `#served` or `#relayed`. */
+  readonly name: string;
   readonly address: EntityAddress;
   readonly listeners: Set<Listener>;
   /** The broadcasts relayed from the primary, or `undefined` if this node serves the key itself. */
@@ -46,7 +51,7 @@ export class Listeners {
    * `#relayed`, in which case the node relays to itself.
    */
   readonly #served = new Map<EntityName, Audience>();
-  readonly #relayed = new Map<EntityName, Audience>();
+  readonly #relayed = new Map<string, Audience>();
   readonly #links = new Map<LinkId, Map<number, Listener>>();
   #count = 0;
 
@@ -66,15 +71,16 @@ export class Listeners {
     const { link } = client;
     const { id } = message;
     this.remove(link, id);
+    const principal = judgedAs(client.principal, message);
     let audience: Audience;
     try {
-      audience = this.#admit(client, message);
+      audience = this.#admit(client, principal, message);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.#tellEnd({ link, id }, error, message);
       return;
     }
-    const listener = { link, id, audience };
+    const listener = { link, id, audience, principal };
     audience.listeners.add(listener);
     this.#links.set(link, (this.#links.get(link) ?? new Map<number, Listener>()).set(id, listener));
     this.#count += 1;
@@ -89,10 +95,10 @@ export class Listeners {
     ofLink.delete(id);
     if (ofLink.size === 0) this.#links.delete(link);
     this.#count -= 1;
-    const { address, listeners, source } = listener.audience;
+    const { name, listeners, source } = listener.audience;
     listeners.delete(listener);
     if (listeners.size > 0) return;
-    (source === undefined ? this.#served : this.#relayed).delete(address.name);
+    (source === undefined ? this.#served : this.#relayed).delete(name);
     void source?.return?.();
   }
 
@@ -115,7 +121,20 @@ export class Listeners {
   /** Sends encoded broadcasts to the listeners of a key that this node serves. */
   send(name: EntityName, broadcasts: readonly Uint8Array[]): void {
     const audience = this.#served.get(name);
-    if (audience !== undefined) for (const value of broadcasts) this.#sendAll(audience, value);
+    if (audience === undefined) return;
+    // The state or the code may have changed since the listeners came.
+    let judge: Judge | undefined;
+    this.#dismiss(audience, (id) => (judge ??= judgeOf(this.#runtime, audience.address))(id));
+    for (const value of broadcasts) this.#sendAll(audience, value);
+  }
+
+  #dismiss({ listeners, address }: Audience, judge: Judge): void {
+    for (const listener of listeners) {
+      const refusal = listener.principal === "" ? undefined : judge(listener.principal);
+      if (refusal === undefined) continue;
+      this.remove(listener.link, listener.id);
+      this.#tellEnd(listener, refusal, address);
+    }
   }
 
   /**
@@ -123,13 +142,15 @@ export class Listeners {
    * joins.
    * @throws LatticeError if the listener is refused
    */
-  #admit(client: ConnectedClient, { functionName, key, forward }: WatchMessage): Audience {
+  #admit(client: ConnectedClient, principal: string, message: WatchMessage): Audience {
+    const { functionName, key, forward } = message;
     const { registry, addresses, partitions } = this.#runtime;
     checkKey(key);
     if (!isGranted(client.principal, "watch", functionName, key)) {
       throw denial(client.principal, "watch", functionName, key);
     }
-    if (registry.find(functionName).isStateless) {
+    const registered = registry.find(functionName);
+    if (registered.isStateless) {
       throw new LatticeError(
         "invalid_argument",
         `${functionName} has no state, so it cannot broadcast`,
@@ -138,9 +159,11 @@ export class Listeners {
     const address = addresses.of(functionName, key);
     const isServed = partitions.isServing(address.partition);
     if (!isServed && forward !== true) throw elsewhere(address);
-    const known = (isServed ? this.#served : this.#relayed).get(address.name);
     this.#checkRoom(client.link);
-    return known ?? (isServed ? this.#beginServing(address) : this.#beginRelaying(address));
+    if (!isServed) return this.#relaying(address, isOpenToAll(registered) ? "" : principal);
+    const refusal = principal === "" ? undefined : judgeOf(this.#runtime, address)(principal);
+    if (refusal !== undefined) throw refusal;
+    return this.#serving(address);
   }
 
   #checkRoom(link: LinkId): void {
@@ -148,26 +171,40 @@ export class Listeners {
     if (refusal !== undefined) throw new LatticeError(refusal.code, refusal.message);
   }
 
-  #beginServing(address: EntityAddress): Audience {
-    const audience: Audience = { address, listeners: new Set(), source: undefined };
-    this.#served.set(address.name, audience);
-    return audience;
+  #serving(address: EntityAddress): Audience {
+    return this.#served.getOrInsertComputed(address.name, (name) => ({
+      name,
+      address,
+      listeners: new Set(),
+      source: undefined,
+    }));
   }
 
-  #beginRelaying(address: EntityAddress): Audience {
+  /** @param principal whom the primary is to judge, or "" for a relay that all listeners share */
+  #relaying(address: EntityAddress, principal: string): Audience {
     const { functionName, key } = address;
-    const watch = { query: broadcastsOperation, input: undefined, options: noCallOptions };
-    const source = this.#runtime.follow({ functionName, key, ...watch })[Symbol.asyncIterator]();
-    const audience: Audience = { address, listeners: new Set(), source };
-    this.#relayed.set(address.name, audience);
-    void this.#relay(audience, source);
-    return audience;
+    return this.#relayed.getOrInsertComputed(JSON.stringify([address.name, principal]), (name) => {
+      const watch = { query: broadcastsOperation, input: undefined, options: noCallOptions };
+      const broadcasts = this.#runtime.follow({ functionName, key, principal, ...watch });
+      const source = broadcasts[Symbol.asyncIterator]();
+      const audience: Audience = { name, address, listeners: new Set(), source };
+      void this.#relay(audience, source, principal === "");
+      return audience;
+    });
   }
 
-  async #relay(audience: Audience, source: AsyncIterator<unknown>): Promise<void> {
+  async #relay(
+    audience: Audience,
+    source: AsyncIterator<unknown>,
+    isShared: boolean,
+  ): Promise<void> {
+    const { registry } = this.#runtime;
     let reason = new LatticeError("unavailable", "this node cannot relay the key's broadcasts now");
     try {
       for await (const value of { [Symbol.asyncIterator]: () => source }) {
+        // After a deploy that has added a rule, the listeners must come again to be judged.
+        if (isShared && !isOpenToAll(registry.find(audience.address.functionName)))
+          this.#dismiss(audience, () => reason);
         this.#sendAll(audience, encodeValue(value as Value));
       }
     } catch (error) {

@@ -1,14 +1,6 @@
 /** The editors of one document, and what each of them is shown. It lives in memory only. */
-import type { View, Shape } from "../../definition/kinds.ts";
-import {
-  allows,
-  documentsOf,
-  rulesSite,
-  sharedFieldsOf,
-  undecided,
-  viewOf,
-  type Subject,
-} from "./editing.ts";
+import { allows, subjectOf, type Subject } from "./access-rule.ts";
+import { documentsOf, rulesSite, sharedFieldsOf, undecided } from "./editing.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { DocumentLog } from "./document-log.ts";
@@ -220,14 +212,7 @@ export class DocumentRoom {
     const entity = shown.hasExpired ? Entity.create(address.name) : shown.entity;
     if (entity.documentsIfAny !== this.#section) this.#follow(entity.documentsIfAny);
     this.#log ??= new DocumentLog(this.#platform.ids.unique());
-    let view: View<Shape> | undefined;
-    const subject = {
-      key: address.key,
-      log: this.#platform.logger,
-      get state() {
-        return (view ??= viewOf(entity, registered));
-      },
-    };
+    const subject = subjectOf(address.key, entity, registered, this.#platform.logger);
     return { shown, log: this.#log, subject };
   }
 

@@ -1,11 +1,9 @@
 /**
  * Enforces a function's rules for the editors of its documents, and applies their edits in a turn.
  */
-import type { Caller, Log } from "../../definition/contexts.ts";
-import type { DocumentRule, DocumentSettings } from "../../definition/documents.ts";
-import type { Plain, Shape, View } from "../../definition/kinds.ts";
+import type { DocumentSettings } from "../../definition/documents.ts";
+import type { Plain, Shape } from "../../definition/kinds.ts";
 import { quote } from "../../definition/checks/known-names.ts";
-import { isThenable } from "../../model/any-realm.ts";
 import {
   isSharedKind,
   rejection,
@@ -19,14 +17,12 @@ import { fitsRoot } from "../../state/documents/editor-update.ts";
 import type { Step } from "../../state/documents/step.ts";
 import type { Past } from "../../state/documents/tree.ts";
 import { plainOfRoot } from "../../state/documents/values.ts";
-import { Draft } from "../../state/draft.ts";
-import type { Entity } from "../../state/entity.ts";
 import { documentIdOf } from "../../state/documents/refit.ts";
-import { migrate } from "../migration/migration.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { TurnContext } from "../../runtime/context/turn-context.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
+import { allows, atOnce, type Subject } from "./access-rule.ts";
 
 /**
  * The operation that applies an `EditRequest`. Its result lists the reasons for refused updates.
@@ -55,35 +51,9 @@ export function sharedFieldsOf(shape: Shape): Joined["fields"] {
   );
 }
 
-/** The key and state against which a document's access rules are evaluated. */
-export interface Subject {
-  readonly key: string;
-  readonly state: View<Shape>;
-  readonly log: Pick<Log, "warn">;
-}
-
-/** Returns a read-only, migrated view of an entity, as queries see it. @throws as `migrate` does */
-export function viewOf(entity: Entity, registered: RegisteredFunction): View<Shape> {
-  const { shape, code } = registered;
-  const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
-  migrate(draft, entity, registered);
-  return draft.view;
-}
-
 /** The name under which the watchdog tracks a document's `read` and `write` rules. */
 export function rulesSite(entity: string): CodeSite {
   return { entity, operation: "[documents]" };
-}
-
-/** Evaluates an access rule. A rule that throws denies access. */
-export function allows(rule: DocumentRule<Shape>, principal: string, subject: Subject): boolean {
-  if (typeof rule === "boolean") return rule;
-  try {
-    return atOnce(rule(callerOf(principal), { key: subject.key, state: subject.state })) === true;
-  } catch (error) {
-    logThrown(subject.log, "a rule of documents failed", error);
-    return false;
-  }
 }
 
 /**
@@ -206,17 +176,4 @@ function lazyRecord(names: readonly string[], read: (name: string) => unknown): 
     Object.defineProperty(record, name, { enumerable: true, get: () => (value ??= read(name)) });
   }
   return record;
-}
-
-function callerOf(principal: string): Caller {
-  return { type: "client", id: "", ...(principal === "" ? {} : { principal }) };
-}
-
-function atOnce(result: unknown): unknown {
-  if (!isThenable(result)) return result;
-  result.then(undefined, () => undefined);
-  throw new LatticeError(
-    "invalid_argument",
-    "it must return its result synchronously, and cannot be async",
-  );
 }

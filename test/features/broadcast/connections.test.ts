@@ -11,6 +11,7 @@ import { TcpProxy } from "../../support/tcp-proxy.ts";
 
 const room = defineFunction({
   state: { secret: crdt.counter() },
+  mayListen: true,
   handlers: { say: (ctx, data: Value) => ctx.broadcast(data) },
 });
 const functions = { room };
