@@ -179,17 +179,18 @@ export interface TaskStarter<T> {
   /**
    * Starts a task, unless one with the same `id` is under way.
    * @returns the task's id
-   * @throws LatticeError `not_found` for an unknown name, `overloaded` beyond 256 tasks of this key
+   * @throws LatticeError `not_found` for an unknown name, `invalid_argument` for an `onEnd` that is not
+   *   `internal`, `overloaded` beyond 256 tasks of this key
    * @example
    * ```ts
-   * import { crdt, defineFunction } from "latticework";
+   * import { crdt, defineFunction, internal } from "latticework";
    *
    * const trial = defineFunction({
    *   state: { expired: crdt.flag() },
    *   tasks: { wait: (task, days: number) => task.sleep("trial", days * 86_400_000) },
    *   handlers: {
    *     begin: (ctx) => ctx.start("wait", 30, { onEnd: "expire" }),
-   *     expire: (ctx) => ctx.state.expired.enable(),
+   *     expire: internal((ctx) => ctx.state.expired.enable()),
    *   },
    * });
    * ```
@@ -253,7 +254,7 @@ export type KnownTasks<N extends string, T> = string extends keyof T
 export interface StartOptions {
   /** The task's id, 1 … 128 characters. @default a unique id */
   readonly id?: string | undefined;
-  /** The name of a handler to call once when the task ends, with a `TaskEnd` as its input. */
+  /** The name of an `internal` handler to call once when the task ends, with a `TaskEnd` as its input. */
   readonly onEnd?: string | undefined;
 }
 

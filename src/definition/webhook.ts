@@ -15,6 +15,7 @@ import {
   type Stateless,
 } from "./function-definition.ts";
 import type { FunctionOptions } from "./function-options.ts";
+import { isMarkedInternal } from "./internal.ts";
 
 /** A request to `/webhooks/{name}`, as it arrived. */
 export interface WebhookRequest {
@@ -49,7 +50,7 @@ type NodeBuffer = typeof globalThis extends { Buffer: { alloc(size: number): inf
   ? B
   : Uint8Array;
 
-/** The handlers and queries of one function that a webhook may call. Internal ones are allowed. */
+/** The handlers and queries of one function that a webhook may call. The handlers must be `internal`. */
 export interface WebhookCalls<F extends AnyFunction = AnyFunction> {
   readonly function: F;
   readonly handlers: readonly (keyof F["handlers"] | keyof F["queries"])[];
@@ -154,6 +155,16 @@ export function defineWebhook<const C extends readonly WebhookCalls[]>(
     ReceivedWebhookRequest & { readonly method: "GET" | "POST" }
   >,
 ): WebhookDefinition {
+  const definition = defineUnguardedWebhook(parts);
+  const flaw = exposureOf(definition);
+  if (flaw !== undefined) throw invalid(where, flaw);
+  return definition;
+}
+
+/** Like `defineWebhook`, but the handlers need not be `internal`. Stored releases are loaded with it. */
+export function defineUnguardedWebhook(
+  parts: Pick<FunctionOptions, "deadlineMs" | "description">,
+): WebhookDefinition {
   const checked = checkOptions(where, parts, rules, "{ verify, calls, handle }");
   const webhook: Webhook = { ...checked, calls: checkCalls(checked.calls) };
   const { deadlineMs, description } = parts;
@@ -166,6 +177,15 @@ export function defineWebhook<const C extends readonly WebhookCalls[]>(
  */
 export function webhookOf(definition: Partial<AnyFunction>): Webhook | undefined {
   return (definition as { readonly webhook?: Webhook }).webhook;
+}
+
+/** Describes the handlers of a webhook that clients can call as well, without passing its `verify`. */
+export function exposureOf(definition: Partial<AnyFunction>): string | undefined {
+  const exposed = [...(webhookOf(definition)?.calls ?? [])].flatMap(([{ handlers }, names]) =>
+    names.filter((name) => Object.hasOwn(handlers, name) && !isMarkedInternal(handlers[name])),
+  );
+  if (exposed.length === 0) return undefined;
+  return `any client could call ${exposed.join(", ")} without a signature: wrap each handler in calls in internal()`;
 }
 
 function checkCalls(calls: readonly unknown[]): Webhook["calls"] {

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
-import { crdt, defineFunction, event, on, transaction } from "latticework";
+import { crdt, defineFunction, event, internal, on, transaction } from "latticework";
 import { connect } from "latticework/client";
 import { httpClient } from "latticework/http";
 import { startNode, type Node } from "latticework/node";
@@ -24,7 +24,7 @@ const account = defineFunction({
   tasks: { approve: (task) => task.step("check", () => true) },
   handlers: {
     add: (ctx, amount: number) => ctx.state.balance.add(amount),
-    addOne: (ctx) => ctx.state.balance.add(1),
+    addOne: internal((ctx) => ctx.state.balance.add(1)),
     addThreeLater(ctx): void {
       ctx.send(account, ctx.key).add(1);
       ctx.schedule("add", { inMs: 1 }, 1);

@@ -1,7 +1,7 @@
 /** A provider's retries hours later and through a crash, on the virtual clock. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction, defineWebhook } from "../../src/entry/main.ts";
+import { crdt, defineFunction, defineWebhook, internal } from "../../src/entry/main.ts";
 import { Gateway } from "../../src/gateway/gateway.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 
@@ -12,11 +12,11 @@ test("an event is remembered for idempotencyKeyMs, but a failure in a failover i
   const account = defineFunction({
     state: { count: crdt.counter() },
     handlers: {
-      credit(ctx) {
+      credit: internal((ctx) => {
         faults.onRun();
         ctx.state.count.add(1);
         return ctx.state.count.value;
-      },
+      }),
     },
   });
   const payments = defineWebhook({

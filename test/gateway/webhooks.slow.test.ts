@@ -21,6 +21,7 @@ import { startNode, type Logger } from "../../src/entry/node.ts";
 import { limits } from "../../src/model/limits.ts";
 import { savedForms } from "../support/saved-texts.ts";
 import { listen } from "./support/listen.ts";
+import { clusterSecret } from "../support/user.ts";
 
 const order = defineFunction({
   state: { cents: crdt.counter(), by: crdt.register("") },
@@ -30,7 +31,7 @@ const order = defineFunction({
       ctx.state.cents.add(cents);
       ctx.state.by.set(ctx.caller.principal ?? "");
     }),
-    late: (ctx) => ctx.sleep(1).then(() => ctx.fail("not_found", "too late")),
+    late: internal((ctx) => ctx.sleep(1).then(() => ctx.fail("not_found", "too late"))),
     cancel: (ctx) => ctx.delete(),
   },
   queries: { read: ({ state }) => [state.cents.value, state.by.value] },
@@ -61,7 +62,8 @@ const open = (
 async function start(functions: Functions, join: readonly string[] = []) {
   const lines: string[] = [];
   const note = (message: string, fields: object = {}): void => {
-    lines.push(`${message} ${Object.values(fields).map(String).join(" ")}`);
+    const texts = Object.values(fields).map((value) => (value as Error).stack ?? String(value));
+    lines.push(`${message} ${texts.join(" ")}`);
   };
   const quiet = (): void => undefined;
   const logger: Logger = {
@@ -77,6 +79,7 @@ async function start(functions: Functions, join: readonly string[] = []) {
     listen: { port: 0 },
     logger,
     join,
+    secret: clusterSecret,
     auth: ({ token }) => (token === "ann" ? { id: "ann", grants } : undefined),
   });
   const origin = node.address.replace("ws:", "http:");
@@ -352,6 +355,10 @@ test("a definition that cannot work is refused with the way out", async () => {
     [{ calls: [order] }, /calls\[0\] must have a definition and names/],
     [{ calls: [{ function: "order", handlers: [] }] }, /must have a definition/],
     [{ calls: [{ function: order, handlers: ["piad"] }] }, /did you mean 'paid'/],
+    [
+      { calls: [{ function: order, handlers: ["read", "cancel"] }] },
+      /could call cancel without.*internal\(\)/,
+    ],
     [{ handler: verify }, /did you mean 'handle'/],
     [{ idempotencyKeyMs: Infinity }, /idempotencyKeyMs must be/],
   ] as const) {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { crdt, defineFunction, defineWebhook, event } from "../../src/entry/main.ts";
+import { crdt, defineFunction, defineWebhook, event, internal } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 
 const order = defineFunction({
@@ -18,12 +18,12 @@ const order = defineFunction({
     wait: (task) => task.waitFor("approval"),
   },
   handlers: {
-    pay: (ctx) => ctx.start("pay", null, { id: "p", onEnd: "count" }),
+    pay: internal((ctx) => ctx.start("pay", null, { id: "p", onEnd: "count" })),
     due: (ctx, at: number) => ctx.start("due", at),
     ship: (ctx) => ctx.start("ship", null, { onEnd: "count" }),
     wait: (ctx) => ctx.start("wait"),
     stop: (ctx, id: string) => ctx.cancelTask(id),
-    count: (ctx) => ctx.state.ends.add(1),
+    count: internal((ctx) => ctx.state.ends.add(1)),
   },
   queries: { ends: (ctx) => ctx.state.ends.value },
 });
@@ -72,7 +72,7 @@ it("names a sleep that outlasts the wait for its task, and can skip to its date"
 it("replaces steps, and reports the latest task with an id", async () => {
   await using cluster = await createTestCluster({ functions });
   const pay = async () =>
-    cluster.taskEnd("order", "a", await cluster.client.get("order", "a").pay());
+    cluster.taskEnd("order", "a", await cluster.nodes[0]!.get("order", "a").pay());
   cluster.replaceStep("order", /^charge/g, ({ name, key }) => `${name} ${key}`);
   assert.equal((await pay()).result, "charge 1 a");
   cluster.replaceStep("order", "charge 1", () => assert.fail("down"));

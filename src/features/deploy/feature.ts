@@ -14,7 +14,7 @@ import { codeFunction, CodeStore, historyName } from "./code-store.ts";
 import { Deploys } from "./deploys.ts";
 import { answer, ask, deployOperation } from "./requests.ts";
 import { RunningCode, type CodeWorld } from "./running-code.ts";
-import { schemaFlawsOf } from "./stored-code.ts";
+import { schemaFlawsOf, webhookFlawsOf } from "./stored-code.ts";
 
 declare module "../../runtime/feature.ts" {
   interface FeatureOptions {
@@ -42,7 +42,7 @@ export const deployFeature = (runtime: Runtime, { deploy: world }: FeatureOption
       ...store.operations,
       ...answering(deployOperation, ({ input }) => answer(running?.answers, input)),
     },
-    reports: { schemaFlaws: () => schemaFlawsOf(registry) },
+    reports: { schemaFlaws: () => [...schemaFlawsOf(registry), ...webhookFlawsOf(registry)] },
     admit: (turn) => {
       if (!isOfCode(turn))
         return running && running.phase !== "running" ? withoutCode(turn, running) : undefined;

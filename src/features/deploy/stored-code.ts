@@ -7,6 +7,7 @@ import { lastingDefectOf } from "../../definition/checks/value-schema.ts";
 import type { DefineFunction } from "../../definition/define-function.ts";
 import { withoutRetired } from "../../definition/function-options.ts";
 import { isStandardSchema } from "../../definition/handler.ts";
+import { defineUnguardedWebhook, exposureOf } from "../../definition/webhook.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { AnyKind } from "../../state/any-kind.ts";
@@ -30,7 +31,12 @@ export function forStoredCode(modules: OwnModules): OwnModules {
   const crdt = Object.fromEntries(kinds) as Main["crdt"];
   return {
     ...modules,
-    latticework: { ...main, crdt, defineFunction: droppingRetired(main.defineFunction) },
+    latticework: {
+      ...main,
+      crdt,
+      defineFunction: droppingRetired(main.defineFunction),
+      defineWebhook: defineUnguardedWebhook,
+    },
   };
 }
 
@@ -42,6 +48,14 @@ export function schemaFlawsOf(registry: Registry): string[] {
       return flaw === undefined ? [] : `${name}.state.${field}: ${flaw}`;
     }),
   );
+}
+
+/** Describes the webhooks of a stored release whose handlers are not `internal`. */
+export function webhookFlawsOf(registry: Registry): string[] {
+  return registry.names.flatMap((name) => {
+    const flaw = exposureOf(registry.find(name).definition);
+    return flaw === undefined ? [] : `the webhook ${name}: ${flaw}`;
+  });
 }
 
 function flawOf(kind: AnyKind): string | undefined {

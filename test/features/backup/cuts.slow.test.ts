@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isActive, RestorePlan } from "../../../src/cli/state/restore-plan.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
+import { internal } from "../../../src/definition/internal.ts";
 import { event, on } from "../../../src/definition/events.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts";
@@ -96,7 +97,7 @@ const order = defineFunction({
   handlers: {
     place: (ctx) => ctx.start("fulfil", null, { onEnd: "book" }),
     retry: (ctx) => ctx.failedTasks().map(({ id }) => ctx.retryTask(id)),
-    book: (ctx) => ctx.send(account, "shop").add(1),
+    book: internal((ctx) => ctx.send(account, "shop").add(1)),
   },
 });
 const functions = { account, auditor, order };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { crdt, defineFunction, type TaskEnd } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, internal, type TaskEnd } from "../../../src/entry/main.ts";
 import { failedTasksOf, recordsOf } from "../../../src/features/tasks/failed-tasks.ts";
 import { endOf } from "../../../src/features/tasks/task-turns.ts";
 import { entityName } from "../../../src/model/ids.ts";
@@ -33,12 +33,12 @@ async function ended(status: TaskEnd["status"], { refuses = false } = {}) {
       book() {
         if (world.isBroken) throw new RangeError("private seat");
       },
-      save(ctx, end: TaskEnd) {
+      save: internal((ctx, end: TaskEnd) => {
         world.ends.push(end);
         ctx.state.saved.add(1);
         if (refuses) ctx.fail("not_found", "no such order");
         if (world.isBroken) throw new TypeError("private total");
-      },
+      }),
     },
     queries: { failed: (ctx) => ctx.failedTasks(), saved: (ctx) => ctx.state.saved.value },
   });

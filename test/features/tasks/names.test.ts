@@ -1,7 +1,12 @@
 /** Calls that are named after their handler. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
+import {
+  defineFunction,
+  internal,
+  type TaskContext,
+  type TaskEnd,
+} from "../../../src/entry/main.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 type Work = (task: TaskContext) => unknown;
@@ -15,7 +20,7 @@ async function run(work: Work) {
     handlers: {
       start: (ctx) => ctx.start("work", null, { id: "one", onEnd: "save" }),
       echo: (_, text: string) => text,
-      save: (_, end: TaskEnd) => void ends.push(end.error?.message ?? end.result),
+      save: internal((_, end: TaskEnd) => void ends.push(end.error?.message ?? end.result)),
     },
     queries: { read: () => 1 },
   });

@@ -1,7 +1,13 @@
 /** Tasks whose handlers hang or are missing, and tasks of keys that expire. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { crdt, defineFunction, type HandlerContext, type Task } from "../../../src/entry/main.ts";
+import {
+  crdt,
+  defineFunction,
+  internal,
+  type HandlerContext,
+  type Task,
+} from "../../../src/entry/main.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 type Work = (task: Task) => unknown;
@@ -17,7 +23,7 @@ function release(work: Work, { hangs = "", task = "work", ttlMs = 3_600_000, kee
       start: (ctx) => ctx.start(task, null, { onEnd: "save" }),
       write: (ctx) => ctx.state.writes.add(1),
       book: () => (hangs === "book" ? never() : undefined),
-      save: (ctx) => (hangs === "save" ? never() : ctx.state.ended.enable()),
+      save: internal((ctx) => (hangs === "save" ? never() : ctx.state.ended.enable())),
     },
     queries: { task: (ctx) => ctx.tasks()[0], ended: (ctx) => ctx.state.ended.value },
     ...(keeps && {

@@ -3,7 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
+import {
+  defineFunction,
+  internal,
+  type TaskContext,
+  type TaskEnd,
+} from "../../../src/entry/main.ts";
 import { UnreachedRecords } from "../../../src/features/tasks/renamed-steps.ts";
 import type { Start, StepRecord } from "../../../src/features/tasks/stored-task.ts";
 import { forceStuckTasks } from "../../../src/gateway/admin/resolve-tasks.ts";
@@ -29,7 +34,7 @@ async function started(first: Work, sample?: string) {
         notify: (ctx, name: string) => ctx.notify("one", name),
         retry: (ctx, force: boolean) => ctx.retryTask("one", { force }),
         book: () => void ran.push("book"),
-        save: (_, end: TaskEnd) => void ran.push(end.status),
+        save: internal((_, end: TaskEnd) => void ran.push(end.status)),
       },
       queries: { error: (ctx) => ctx.tasks()[0]?.lastError?.message },
     }),

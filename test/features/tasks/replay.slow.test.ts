@@ -1,7 +1,13 @@
 /** A replay shows a task's code the same outcomes, in the same order, as a run without replay. */
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import { crdt, defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
+import {
+  crdt,
+  defineFunction,
+  internal,
+  type TaskContext,
+  type TaskEnd,
+} from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { Run } from "../../../src/features/tasks/run.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
@@ -22,9 +28,9 @@ async function endsOf(
       start: (ctx) => ctx.start("work", null, { id: "one", onEnd: "save" }),
       force: (ctx) => ctx.retryTask("one", { force: true }),
       add: (ctx) => (ctx.state.count.add(1), ctx.state.count.value),
-      save(ctx, { result, error }: TaskEnd) {
+      save: internal((ctx, { result, error }: TaskEnd) => {
         ends[Number(ctx.key)] = result ?? error?.message;
-      },
+      }),
     },
   });
   await using cluster = await createTestCluster({ functions: { job }, nodes: 1 });

@@ -1,7 +1,13 @@
 /** Failed tasks: how they are kept, and what a retry runs again. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { crdt, defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
+import {
+  crdt,
+  defineFunction,
+  internal,
+  type TaskContext,
+  type TaskEnd,
+} from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
 const dayMs = 86_400_000;
@@ -55,10 +61,10 @@ async function failed(work: Work, inOnEnd?: "retryTask" | "discardTask") {
       write: (ctx, length: number) => ctx.state.note.set("x".repeat(length)),
       book: (ctx) => (state.isBroken ? ctx.fail("not_found", "sold out") : ran.push("book")),
       erase: (ctx) => ctx.delete(),
-      ended(ctx, end: TaskEnd) {
+      ended: internal((ctx, end: TaskEnd) => {
         ends.push({ ...end, callId: ctx.callId });
         if (inOnEnd && ends.length === 1) ctx[inOnEnd](end.id);
-      },
+      }),
     },
     queries: { failed: (ctx) => ctx.failedTasks(), unfinished: (ctx) => ctx.tasks() },
   });
@@ -342,7 +348,7 @@ describe("a retry", () => {
       tasks: { work: () => ++runCount > 12 || raise(new TypeError("bug")) },
       handlers: {
         start: (ctx) => ctx.start("work", undefined, { onEnd: "ended" }),
-        ended: (ctx, { id }: TaskEnd) => ctx.retryTask(id),
+        ended: internal((ctx, { id }: TaskEnd) => ctx.retryTask(id)),
       },
     });
     await using cluster = await createTestCluster({ functions: { job }, seed: 1 });

@@ -1,7 +1,7 @@
 /** A task fails if work that it began fails and nothing handles that. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { defineFunction, type Task, type TaskEnd } from "../../../src/entry/main.ts";
+import { defineFunction, internal, type Task, type TaskEnd } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { noop } from "../../../src/model/empty.ts";
 
@@ -41,7 +41,7 @@ async function start(work: Work, nodes = 1) {
       start: (ctx) => ctx.start("fulfil", null, { id: "one", onEnd: "ended" }),
       retry: (ctx, force: boolean) => ctx.retryTask("one", { force }),
       ship: (ctx) => (seen.isBroken ? ctx.fail("not_found", "down") : seen.done.push("ship")),
-      ended: (_, end: TaskEnd) => void seen.ends.push(end),
+      ended: internal((_, end: TaskEnd) => void seen.ends.push(end)),
     },
     queries: { failed: (ctx) => ctx.failedTasks() },
   });

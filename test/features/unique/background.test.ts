@@ -1,7 +1,7 @@
 /** A claim that fails where no caller hears of it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction, event, on } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
 import { failedTasksOf } from "../../../src/features/tasks/failed-tasks.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
@@ -22,7 +22,7 @@ const page = defineFunction({
       await ctx.claim("name", name);
       ctx.state.name.set(name);
     },
-    ended: (ctx) => ctx.claim("name", "sale"),
+    ended: internal((ctx) => ctx.claim("name", "sale")),
     byTimer: (ctx) => ctx.schedule("rename", { inMs: 10 }, "sale"),
     bySend(ctx, count: number): void {
       for (let n = 0; n < count; n++) ctx.send(page, `target ${n}`).rename("sale");

@@ -1,5 +1,5 @@
 /** What the upgrade tests deploy: the start file's functions, a queue, orders, a table, and a bank. */
-import { crdt, defineFunction, type TaskEnd } from "latticework";
+import { crdt, defineFunction, internal, type TaskEnd } from "latticework";
 import { journal } from "./upgraded-journal.ts";
 import { order } from "./upgraded-orders.ts";
 import { consumer, producer } from "./upgraded-queue.ts";
@@ -29,7 +29,7 @@ export function functionsOf(edition: string) {
       },
       hold: (ctx) => ctx.start("settle", true, { id: "held", onEnd: "book" }),
       proceed: (ctx) => ctx.notify("held", "go", true),
-      book: (ctx, { result = 0 }: TaskEnd<number>) => ctx.state.booked.add(result),
+      book: internal((ctx, { result = 0 }: TaskEnd<number>) => ctx.state.booked.add(result)),
     },
     queries: {
       balance: (ctx) => ctx.state.balance.value,

@@ -2,7 +2,14 @@
 import { appendFileSync } from "node:fs";
 import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { crdt, defineFunction, type LatticeError, type Task, type TaskEnd } from "latticework";
+import {
+  crdt,
+  defineFunction,
+  internal,
+  type LatticeError,
+  type Task,
+  type TaskEnd,
+} from "latticework";
 
 /** One attempt of a step, as a line of `attempts.jsonl` in the site's folder. */
 export interface Attempt {
@@ -39,8 +46,9 @@ export const order = defineFunction({
       return "counted";
     },
     refuse: (ctx) => ctx.fail("not_found", "sold out"),
-    end: (ctx, { status, result, error }: TaskEnd<string>) =>
+    end: internal((ctx, { status, result, error }: TaskEnd<string>) =>
       ctx.state.ends.at(result ?? error?.message ?? status).add(1),
+    ),
   },
   queries: {
     openSteps: (ctx) => ctx.tasks().map(({ step, status }) => step ?? status),

@@ -59,7 +59,10 @@ type Failing = "unlock" | "ask" | "askInVain" | "readInVain" | "look" | "refuse"
 function keptLog(): { readonly logger: Logger; readonly logged: readonly string[] } {
   const logged: string[] = [];
   const log = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
-    logged.push(message, ...Object.values(fields ?? {}).map(String));
+    logged.push(
+      message,
+      ...Object.values(fields ?? {}).map((value) => (value as Error).stack ?? String(value)),
+    );
   };
   const logger: Logger = {
     level: "info",

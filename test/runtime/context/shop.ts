@@ -4,6 +4,7 @@ import {
   crdt,
   defineFunction,
   event,
+  internal,
   on,
   transaction,
   type HandlerContext,
@@ -61,6 +62,7 @@ const order = defineFunction({
   tasks: { call: (task) => task.call("work"), idle: () => undefined },
   handlers: {
     work: (ctx): Promise<void> => work(ctx),
+    ended: internal((ctx): Promise<void> => work(ctx)),
     wrapped: transaction((ctx): Promise<void> => work(ctx)),
     timer: (ctx): void => void ctx.schedule("work", { inMs: 0 }),
     send: (ctx): void => ctx.send(order, "other").work(),
@@ -68,7 +70,7 @@ const order = defineFunction({
     statelessSend: (ctx): void => ctx.send(clerk, "c").work(),
     event: (ctx): void => ctx.send(bell, "door").ring(ctx.key),
     task: (ctx): void => void ctx.start("call", null, { id: "it" }),
-    onEnd: (ctx): void => void ctx.start("idle", null, { id: "it", onEnd: "work" }),
+    onEnd: (ctx): void => void ctx.start("idle", null, { id: "it", onEnd: "ended" }),
     expiry(ctx): void {
       ctx.state.count.add(1);
       ctx.expireIn(1);

@@ -1,7 +1,7 @@
 /** Disks that hang or are very slow, and slow links, delay work, but neither stop it nor fail it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction, event, on, transaction } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, event, internal, on, transaction } from "../../../src/entry/main.ts";
 import { timing } from "../../../src/replication/timing.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
@@ -43,9 +43,9 @@ const work = defineFunction({
       ctx.start("check", null, { onEnd: "checked" });
     },
     startTask: (ctx) => void ctx.start("check", null, { onEnd: "checked" }),
-    checked(ctx, { status }: { status: string }): void {
+    checked: internal((ctx, { status }: { status: string }): void => {
       ctx.send(journal, ctx.key).note(status === "done" ? "task" : status);
-    },
+    }),
     tell: (ctx, kind: string): void => ctx.send(journal, ctx.key).note(kind),
     ask: (ctx): Promise<void> => ctx.get(journal, ctx.key).note("ask"),
     transact: transaction(async (ctx): Promise<void> => {

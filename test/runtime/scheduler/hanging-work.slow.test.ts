@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { defineSink } from "../../../src/connectors/sink.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { event, on } from "../../../src/definition/events.ts";
+import { internal } from "../../../src/definition/internal.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { discardOperation } from "../../../src/features/failed-sends/failed-send-operations.ts";
 import { cancelTaskOperation, removeTaskOperation } from "../../../src/features/tasks/context.ts";
@@ -33,12 +34,13 @@ async function stage(concurrency?: number) {
     tasks: { idle: () => Promise.resolve(), call: (task) => task.call("step", "work") },
     handlers: {
       work: (ctx) => work(ctx, ctx.signal),
+      ended: internal((ctx) => work(ctx, ctx.signal)),
       timer: (ctx) => void ctx.schedule("work", { every: 1_000, id: "id" }),
       call: (ctx) => void ctx.start("call", null, { id: "id" }),
-      onEnd: (ctx) => void ctx.start("idle", null, { id: "id", onEnd: "work" }),
+      onEnd: (ctx) => void ctx.start("idle", null, { id: "id", onEnd: "ended" }),
       pile(ctx) {
         ctx.schedule("work", { every: 1_000, id: "id" });
-        for (let n = 0; n < 5; n += 1) ctx.start("idle", null, { onEnd: "work" });
+        for (let n = 0; n < 5; n += 1) ctx.start("idle", null, { onEnd: "ended" });
       },
       expiry(ctx) {
         ctx.state.count.add(1);

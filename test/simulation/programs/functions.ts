@@ -194,7 +194,7 @@ function bodiesOf(program: Program, world: World): Bodies {
 
 /** @param product the package under test, which may be another build */
 export function functionsOf(product: typeof main, program: Program, world: World) {
-  const { crdt, defineFunction, event, on, transaction } = product;
+  const { crdt, defineFunction, event, internal, on, transaction } = product;
   const bodies = bodiesOf(program, world);
   const shared: Shared = { world, targets: {}, stampCount: 0 };
   const state = { effects: crdt.list<Entry>() };
@@ -282,11 +282,11 @@ export function functionsOf(product: typeof main, program: Program, world: World
           ctx.expireIn(inMs);
         }
       },
-      retry(ctx, { id, status }: TaskEnd): void {
+      retry: internal((ctx, { id, status }: TaskEnd): void => {
         if (status !== "failed") return;
         world.trace(`ctx.retryTask(${id})`);
         ctx.retryTask(id, { force: true });
-      },
+      }),
     },
     async onExpire(ctx) {
       await run(ctx, { tag: ctx.key.replace("lease-", "") });

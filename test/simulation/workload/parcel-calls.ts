@@ -5,6 +5,7 @@
  */
 import type { Client } from "../../../src/client/client.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
+import { internal } from "../../../src/definition/internal.ts";
 import { event, on } from "../../../src/definition/events.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import type { TaskEnd } from "../../../src/definition/tasks.ts";
@@ -51,8 +52,9 @@ const parcel = defineFunction({
       if (told.length + quiet.length === 0) ctx.delete();
     },
     done: (ctx, name: string): void => ctx.send(logbook, "main").book({ name, fate: "done" }),
-    ended: (ctx, { id }: TaskEnd): void =>
+    ended: internal((ctx, { id }: TaskEnd): void =>
       ctx.send(logbook, "main").book({ name: id, fate: "done" }),
+    ),
   },
 });
 

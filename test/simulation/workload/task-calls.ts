@@ -5,6 +5,7 @@
 import type { CallOptions } from "../../../src/definition/calling/call-options.ts";
 import type { Handle } from "../../../src/definition/calling/handle.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
+import { internal } from "../../../src/definition/internal.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import type { TaskEnd } from "../../../src/definition/tasks.ts";
 import { LatticeError } from "../../../src/model/error.ts";
@@ -169,7 +170,7 @@ export class TaskCalls {
           const isRetried = ctx.retryTask(id);
           ctx.state.effects.at(`${id} ${isRetried ? "retried" : "not kept"}`).add(1);
         },
-        end: (ctx, { id, status, result, error }: TaskEnd<number>): void => {
+        end: internal((ctx, { id, status, result, error }: TaskEnd<number>): void => {
           const { effects } = ctx.state;
           if (status === "failed" && error.code !== "failed_precondition")
             this.#givenUp.push(`${id}, ${error.code}: ${error.message}`);
@@ -177,7 +178,7 @@ export class TaskCalls {
           effects.at(`${id} ended`).add(1);
           effects.at(`${id} ${status}`).add(1);
           if (result !== undefined) effects.at(`${id} result`).add(result + 1);
-        },
+        }),
       },
       queries: { look: ({ state }) => Object.fromEntries(state.effects.entries()) },
     });

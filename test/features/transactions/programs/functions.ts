@@ -3,6 +3,7 @@ import {
   crdt,
   defineFunction,
   event,
+  internal,
   on,
   transaction,
   type HandlerContext,
@@ -95,9 +96,9 @@ const post = defineFunction({
       const seen = await countsIn(ctx, roomOf(ctx.key));
       ctx.send(witness, roomOf(ctx.key)).note({ id, seen });
     },
-    looked(ctx, { result }: { result?: unknown }): void {
+    looked: internal((ctx, { result }: { result?: unknown }): void => {
       ctx.send(witness, roomOf(ctx.key)).note(result as Entry);
-    },
+    }),
   },
 });
 

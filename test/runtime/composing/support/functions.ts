@@ -12,6 +12,7 @@ import {
   defineFunction,
   defineWebhook,
   event,
+  internal,
   on,
   type HandlerContext,
   type QueryContext,
@@ -136,6 +137,7 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
     handlers: {
       work: (ctx): Promise<void> => work(ctx),
       create: (ctx) => ctx.state.exists.set(true),
+      guarded: internal((ctx): Promise<void> => work(ctx)),
       schedule: (ctx) => ctx.schedule("work", { inMs: 100 }),
       expire(ctx) {
         ctx.state.exists.set(true);
@@ -143,15 +145,15 @@ export function functionsOf(orders: Orders, { deadlineMs, hasCircles }: Setting,
       },
       attend: (ctx) => ctx.whileConnected("work", undefined, { graceMs: 100 }),
       startCall: (ctx) => ctx.start("call"),
-      startNothing: (ctx) => ctx.start("nothing", undefined, { onEnd: "work" }),
+      startNothing: (ctx) => ctx.start("nothing", undefined, { onEnd: "guarded" }),
     },
     onExpire: (ctx): Promise<void> => work(ctx),
   });
   const hook = defineWebhook({
     deadlineMs,
     verify: () => true,
-    calls: [{ function: worker, handlers: ["work"] }],
-    handle: (ctx, { text }) => ctx.get(worker, text).with({ idempotencyKey: text }).work(),
+    calls: [{ function: worker, handlers: ["guarded"] }],
+    handle: (ctx, { text }) => ctx.get(worker, text).with({ idempotencyKey: text }).guarded(),
   });
   const source = defineSource({
     from: {
