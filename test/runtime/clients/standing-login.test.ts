@@ -4,6 +4,9 @@ import { test, type TestContext } from "node:test";
 import { crdt, defineFunction, event, LatticeError } from "latticework";
 import type { Authenticate, Principal } from "latticework/node";
 import { createTestCluster } from "latticework/testing";
+import { YjsRoute } from "../../../src/gateway/yjs/yjs-route.ts";
+import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { closeCodes } from "../../../src/wire/close-codes.ts";
 import { nextOf } from "../../support/next-of.ts";
 import { userGrants, userNamed } from "../../support/user.ts";
 
@@ -170,4 +173,26 @@ test("so does the stream of a node's events", async (t) => {
   user = undefined;
   await cluster.advance(minuteMs);
   assert.equal(isOver, true);
+});
+
+test("so does the socket of a y-websocket editor", async () => {
+  let user: Principal | undefined = userNamed("ann");
+  const note = defineFunction({ state: { body: crdt.text() }, documents: { read: true } });
+  const options = { functions: { note }, seed: 1, partitionCount: 1, auth: () => user };
+  const cluster = await SimulatedCluster.create(options);
+  cluster.start("a", { join: [] });
+  await cluster.time.sleep(20_000);
+  const node = cluster.running()[0]!;
+  const route = new YjsRoute(node.parts.foundation.platform);
+  route.open(node);
+  const taker = await route.onSocket({ target: "/yjs/note/a", headers: {}, remoteAddress: "" });
+  const codes: number[] = [];
+  const socket = { bufferedBytes: 0, send: () => true, close: (code: number) => codes.push(code) };
+  const emptyStateVector = Uint8Array.of(0, 0, 1, 0);
+  taker!.accept(socket as never).frame(emptyStateVector);
+  await cluster.time.sleep(2 * minuteMs);
+  assert.deepEqual(codes, []);
+  user = undefined;
+  await cluster.time.sleep(minuteMs);
+  assert.deepEqual(codes, [closeCodes.tryLater]);
 });
