@@ -4,6 +4,8 @@ import { test, type TestContext } from "node:test";
 import type { EventsOptions } from "../../../src/definition/events.ts";
 import { crdt, defineFunction, event, on } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
+import { Entity } from "../../../src/state/entity.ts";
+import { Feed } from "../../../src/state/envelope/feed.ts";
 
 const room = defineFunction({
   state: { owner: crdt.register("") },
@@ -128,4 +130,14 @@ test("so are events that were emitted and deleted during a split", async (t) => 
   cluster.heal();
   await cluster.advance(60_000);
   assert.deepEqual((await read()).texts, ["hello"]);
+});
+
+/** A key that has emitted one event, was deleted, and has emitted another. Never rewrite this sample. */
+test("a stored deletion is recognized", () => {
+  const image = Buffer.from(
+    "BQKCgOLetrubAwHwxM+fvt2YDwMAAgNyL28BAQOCgOLetrubAwSjbmV3A212LwIWaHRnb3AxdmVndy4yYzdzZ25tNjI1cwIBMQEBAYCA4t62u5sDT5Wkc2FpZMQEo29sZMtDGbdtr2IAAKDZNzAwLTI5MzdjNWE1M2Q3ODY2Yzc1ODBjODM0NTA4MjBmNDA0LTRiOWRkOWFmMTY5YzgzZWYtMDEBMgEBA4KA4t62u5sDT5Wkc2FpZMQEo25ld8tDGbdtr2IACKDZNzAwLWI1NDZmNGI4YjVlNGQxYWE1ZGRkZGYxM2I3NzdlNzM5LTEwMDhkNmVkYzdlNmI5MzEtMDEEaGVhZAIAAQEDgoDi3ra7mwMgl7ZodGdvcDF2ZWd3LjJjN3Nnbm02MjVzAQPNAQgAAJAHZGVsZXRlZAEBAoGA4t62u5sDCctDGbdtr2IABAEVbG1yc3VWT1dkRnNnR1BjdzdPcFhOAwADA9DW7ba3M8vk+e3K93UAAIKA4t62u5sDAAAAAAAA",
+    "base64",
+  );
+  const feed = new Feed(Entity.decode("room/r", image).feedIfAny);
+  assert.deepEqual([feed.first, feed.firstSince(feed.deletedAt + 1), feed.next], [1, 2, 3]);
 });
