@@ -9,28 +9,33 @@ import { kindOf, sharedFieldKey } from "./crdt/field-tag.ts";
 import { plainOfNode, recordOf, type RecordFields } from "./crdt/plain-node.ts";
 import { withSchemas } from "./schemas.ts";
 import type { AnyKind } from "./any-kind.ts";
-import { stateShape, type FieldShape } from "./drafts/state-shape.ts";
+import { stateShape } from "./drafts/state-shape.ts";
+import { checkKind, storedOtherwise, type FieldShape } from "./other-kinds.ts";
 
 /**
  * An entity's state as a new plain object. Fields that track a maximum or minimum are omitted until
  * they have a value. The frozen values of registers, sets and value maps are shared between
- * results.
+ * results. A field that is stored as another kind is shown as that.
  */
 export function plainOf<S extends Shape>(entity: Entity, shape: S): Plain<S> {
   const { fields } = stateShape(shape);
   return recordOf(
-    fields.map((field) => [field.name, plainOfField(entity, field)]),
+    fields.map((field) => [
+      field.name,
+      plainOfField(entity, storedOtherwise(entity, field) ?? field),
+    ]),
   ) as unknown as Plain<S>;
 }
 
 /**
  * Like `plainOf`, with the defaults of the fields' schemas.
  * @param only the name of the one field to read, if not all are wanted
- * @throws DataError `handler_error` if a schema rejects a stored value
+ * @throws DataError `handler_error` if a schema rejects a stored value, or a field has another kind
  */
 export function watchedOf(entity: Entity, shape: Shape, only?: string): RecordFields {
   const fields = stateShape(shape).fields.filter(({ name }) => name === (only ?? name));
   const entries = fields.map((field) => {
+    checkKind(entity, field);
     const plain = plainOfField(entity, field);
     const site = { entityName: entity.name, kind: field.kind, path: field.path };
     return [field.name, plain === undefined ? undefined : withSchemas(site, plain)] as const;
@@ -40,13 +45,17 @@ export function watchedOf(entity: Entity, shape: Shape, only?: string): RecordFi
 
 /**
  * An entity's state as plain values, without the fields that are unwritten, empty or not declared.
+ * A field that is stored as another kind is shown as that.
  * @param shape the state definition; if `undefined`, all that is stored is shown
  */
 export function writtenOf(
   entity: Entity,
   shape: Shape | undefined,
 ): Readonly<Record<string, Value>> {
-  const fields = shape === undefined ? storedFields(entity) : stateShape(shape).fields;
+  const fields =
+    shape === undefined
+      ? storedFields(entity)
+      : stateShape(shape).fields.map((field) => storedOtherwise(entity, field) ?? field);
   const written = new Map<string, Value | undefined>();
   for (const field of fields) {
     const { kind, name, path } = field;

@@ -41,7 +41,7 @@ import { partSize } from "./load-parts.ts";
 import type { Path } from "./operation.ts";
 import { plainOfCell, recordOf } from "./crdt/plain-node.ts";
 import { nothingSeen } from "./crdt/seen.ts";
-import type { FieldShape } from "./drafts/state-shape.ts";
+import type { FieldShape } from "./other-kinds.ts";
 import { loadMarkIn, rowsOf, tablesOf, type Load } from "./whole-tables.ts";
 import { loadedYjs } from "./yjs.ts";
 

@@ -19,7 +19,7 @@ test("doctor names a field whose kind a restart has changed", async () => {
   const changed = defineFunction({ state: { balance: crdt.register(0) }, handlers: {} });
   await bank.start(["a"], { functions: { account: changed } });
   assert.deepEqual(await findings(), [
-    "account.state.balance is declared as a register, which hides a counter that keys have stored",
+    "account.state.balance has become a register, but holds a counter in some keys, which cannot use it",
   ]);
 });
 

@@ -284,14 +284,14 @@ test("what a turn writes after deleting belongs to the next generation", () => {
   assert.deepEqual([a.generation, a.dead], [1, false]);
 });
 
-test("a field whose kind changed does not meet what it was before", () => {
+test("a field whose kind changed is shown as it is stored", () => {
   const before: Shape = { total: crdt.counter() };
   const after = { total: crdt.register(7) };
   const entity = Entity.create("f/k");
   const draft = new Draft({ entity, shape: before, writer: 1, hybridTime: 1 });
   (draft.live as { total: { add(by: number): void } }).total.add(3);
   entity.apply(draft.finish()!);
-  assert.deepEqual(plainOf(entity, after), { total: 7 });
+  assert.deepEqual(plainOf(entity, after), { total: 3 });
   assert.deepEqual(plainOf(entity, before), { total: 3 });
 });
 

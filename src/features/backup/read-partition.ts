@@ -18,6 +18,8 @@ import { versionField } from "../../state/crdt/field-tag.ts";
 import { versionIn } from "../../state/envelope/code-version.ts";
 import type { Entity } from "../../state/entity.ts";
 import { hasIntent, intentOf } from "../../state/envelope/ledger.ts";
+import { stateShape } from "../../state/drafts/state-shape.ts";
+import { storedOtherwise } from "../../state/other-kinds.ts";
 import { writtenOf } from "../../state/plain.ts";
 import { ifCommitted } from "../../state/settled.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
@@ -293,11 +295,17 @@ function versionOf(
 }
 
 /** The rows of the tables that `shape` declares, or of all tables if the function is not defined. */
-function tablesIn({ contents }: Entity, shape: Shape | undefined): Pick<LazyEntry, "rows"> {
-  const tables = tablesOf(contents)
+function tablesIn(entity: Entity, shape: Shape | undefined): Pick<LazyEntry, "rows"> {
+  const tables = tablesOf(entity.contents)
     .map(([field, table]) => [field.slice(field.indexOf("/") + 1), exportedRows(table)] as const)
-    .filter(([name]) => shape === undefined || shape[name]?.kind === "table");
+    .filter(([name]) => shape === undefined || isTableOf(entity, shape, name));
   return tables.length === 0 ? {} : { rows: Object.fromEntries(tables) };
+}
+
+/** Whether an export shows a stored table: it is declared, or the field of that name holds nothing else. */
+function isTableOf(entity: Entity, shape: Shape, name: string): boolean {
+  const field = stateShape(shape).fields.find((one) => one.name === name);
+  return field !== undefined && (storedOtherwise(entity, field) ?? field).kind.kind === "table";
 }
 
 function timerOf({ id, operation, at, every, input, principal, lease }: EntityTimer): StateTimer {

@@ -1,13 +1,11 @@
-/**
- * Finds fields that are stored as another kind than the running code declares, and so look empty. A
- * deploy refuses such code, but a restart cannot know of it.
- */
+/** Finds fields that are stored as another kind than the running code declares, for `doctor`. */
 import { splitEntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { walkNames } from "../../runtime/scheduler/walk-keys.ts";
-import { describedKind, describedTag, tagOf } from "../../state/crdt/field-tag.ts";
+import { stateShape } from "../../state/drafts/state-shape.ts";
 import type { Entity } from "../../state/entity.ts";
+import { changeOf, storedOtherwise } from "../../state/other-kinds.ts";
 
 /** A node looks at this many keys of each function. */
 const sampleSize = 100;
@@ -32,12 +30,10 @@ export async function changedKindsOf(runtime: Runtime): Promise<string[]> {
   return [...found];
 }
 
-function* changedIn({ contents }: Entity, { name, shape }: RegisteredFunction): Generator<string> {
-  for (const [stored] of contents.entries(false)) {
-    const tag = stored.slice(0, stored.indexOf("/"));
-    const field = stored.slice(tag.length + 1);
-    const kind = Object.hasOwn(shape, field) ? shape[field] : undefined;
-    if (kind !== undefined && tagOf(kind, field) !== tag)
-      yield `${name}.state.${field} is declared as ${describedKind(kind)}, which hides ${describedTag(tag)} that keys have stored`;
+function* changedIn(entity: Entity, { name, shape }: RegisteredFunction): Generator<string> {
+  for (const field of stateShape(shape).fields) {
+    const stored = storedOtherwise(entity, field);
+    if (stored !== undefined)
+      yield `${name}.${changeOf(field, stored)} in some keys, which cannot use it`;
   }
 }

@@ -5,21 +5,14 @@
  * Old and new nodes both serve during a deploy, so `migrate` may have to run again. To tell its
  * author what that would do, each run is followed by a trial run, whose changes are discarded.
  */
-import type { Shape } from "../../definition/kinds.ts";
 import { notAtOnce } from "../../definition/migration.ts";
 import { noop } from "../../model/empty.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
-import { isSharedKind } from "../../model/documents.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import {
-  describedKind,
-  describedTag,
-  fieldKey,
-  sharedFieldKey,
-  tagOf,
-} from "../../state/crdt/field-tag.ts";
+import { stateShape } from "../../state/drafts/state-shape.ts";
+import { checkKind } from "../../state/other-kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { checkUnsaved } from "../../runtime/turns/unsaved-changes.ts";
@@ -41,7 +34,8 @@ export function migrate(
   const { migrate: run } = definition;
   const from = draft.outdatedSince;
   if (from === undefined || run === undefined) return [];
-  checkKinds(entity, shape);
+  // Otherwise the key would count as migrated once the old kind is declared again.
+  for (const field of stateShape(shape).fields) checkKind(entity, field);
   const runApart = (base: Draft): Run => {
     const apart = base.beginMigration(shape, version);
     try {
@@ -101,33 +95,6 @@ export function broughtUp(entity: Entity, registered: Migrated): Draft | undefin
   if (draft.outdatedSince === undefined) return undefined;
   migrate(draft, entity, registered);
   return draft;
-}
-
-/**
- * Refuses a field whose kind differs from the stored one, because its data would be unreachable,
- * even for `migrate`.
- */
-function checkKinds(entity: Entity, shape: Shape): void {
-  const held = entity.contents.entries(false).map(([field]) => field);
-  for (const [name, kind] of Object.entries(shape)) {
-    const tag = tagOf(kind, name);
-    if (isSharedKind(kind.kind) || held.includes(fieldKey(tag, name))) continue;
-    const candidates = kind.kind === "table" ? [...held, ...sharedFieldsOf(entity, name)] : held;
-    const other = candidates.find((field) => field.slice(field.indexOf("/") + 1) === name);
-    if (other === undefined) continue;
-    const before = describedTag(other.slice(0, other.indexOf("/")));
-    throw refused(
-      name,
-      `a field has become ${describedKind(kind)}, but holds ${before}: kinds never change; declare the old ` +
-        "one again, and let migrate fill a new field with another name from it",
-    );
-  }
-}
-
-/** The keys of an entity's texts, lists and documents, or none unless one of them is `wanted`. */
-function sharedFieldsOf({ documentsIfAny }: Entity, wanted: string): readonly string[] {
-  if (documentsIfAny?.read()?.share.has(wanted) !== true) return [];
-  return documentsIfAny.fields().map(([name, plain]) => sharedFieldKey(name, plain));
 }
 
 /**

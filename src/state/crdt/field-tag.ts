@@ -161,6 +161,11 @@ export function pathLengthOf(field: string): number {
   return tag.length + (leaf === 0x73 || leaf === 0x76 ? 1 : 0);
 }
 
+/** Whether the field with this key has this name. */
+export function hasName(field: string, name: string): boolean {
+  return field.indexOf("/") === field.length - name.length - 1 && field.endsWith(name);
+}
+
 /** Whether the field with this key is one of the runtime's, which have no name. */
 export function isHiddenField(field: string): boolean {
   return field.indexOf("/") === field.length - 1;

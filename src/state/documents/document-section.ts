@@ -17,10 +17,11 @@
  */
 import type { Doc } from "yjs";
 import { hash53 } from "../../codec/hash53.ts";
+import type { SharedKindName } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Value } from "../../model/value.ts";
 import { keepFormatting } from "./text.ts";
-import { treeOf } from "./tree.ts";
+import { kindOfRoot, treeOf } from "./tree.ts";
 import { plainOfPart } from "./values.ts";
 import { preloadYjs, loadedYjs, requireYjs } from "../yjs.ts";
 
@@ -135,6 +136,32 @@ export class DocumentSection {
       return tree.parts.length + tree.entries.length === 0
         ? []
         : [[name, plainOfPart(tree)] as const];
+    });
+  }
+
+  /**
+   * Tells from its content what kind of field a root is, since Yjs does not record that. Returns
+   * `undefined` if it is empty.
+   * @param likely the answer for content that this kind can hold
+   */
+  kindOf(name: string, likely?: SharedKindName): SharedKindName | undefined {
+    if (!this.isParsed && !this.#mayHaveRoot(name)) return undefined;
+    // Code without such fields may run without Yjs.
+    if (loadedYjs() === undefined) {
+      preloadYjs();
+      return "text";
+    }
+    return kindOfRoot(this.read()?.share.get(name), likely);
+  }
+
+  /** Whether the updates name a root, as Yjs writes it: 1, and a string with its length. This saves parsing them. */
+  #mayHaveRoot(name: string): boolean {
+    const text = new TextEncoder().encode(name);
+    const wanted = text.length < 0x80 ? [1, text.length, ...text] : [...text];
+    return this.#updates.some((update) => {
+      for (let at = update.indexOf(wanted[0]!); at >= 0; at = update.indexOf(wanted[0]!, at + 1))
+        if (wanted.every((byte, offset) => update[at + offset] === byte)) return true;
+      return false;
     });
   }
 

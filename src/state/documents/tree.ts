@@ -4,6 +4,7 @@
  * not need a root's type, which documents do not record.
  */
 import type { AbstractType, Doc, findRootTypeKey, Item, Transaction } from "yjs";
+import type { SharedKindName } from "../../model/documents.ts";
 import { requireYjs } from "../yjs.ts";
 
 /** Any Yjs shared type, such as a text, an array or a map. */
@@ -51,6 +52,30 @@ export function isTree(part: Part): part is Tree {
 
 export function isText(type: TypeName): boolean {
   return type === "Text" || type === "XmlText";
+}
+
+/**
+ * Tells from a root's first content what kind of field it is. Returns `undefined` if it is empty.
+ * @param likely the answer for content that this kind can hold, since editors may write anything
+ */
+export function kindOfRoot(
+  root: SharedType | undefined,
+  likely?: SharedKindName,
+): SharedKindName | undefined {
+  if (root === undefined) return undefined;
+  const hasEntries = root._map.values().some((item) => !item.deleted);
+  if (hasEntries && likely === "document") return likely;
+  const content = firstContentOf(root);
+  if (content === undefined) return hasEntries ? "document" : undefined;
+  const { ContentEmbed, ContentString, ContentType } = requireYjs();
+  if (content instanceof ContentString || content instanceof ContentEmbed) return "text";
+  return content instanceof ContentType && likely === "text" ? likely : "list";
+}
+
+function firstContentOf(type: SharedType): Item["content"] | undefined {
+  let item = type._start;
+  while (item !== null && (item.deleted || !item.countable)) item = item.right;
+  return item?.content;
 }
 
 export function treeOf(type: SharedType, past?: Past): Tree {

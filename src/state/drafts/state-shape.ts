@@ -8,25 +8,17 @@ import { DataError } from "../../model/data-error.ts";
 import type { Value } from "../../model/value.ts";
 import { CellDraft } from "./cell-draft.ts";
 import { CounterDraft } from "./counter-draft.ts";
-import type { AnyKind } from "../any-kind.ts";
 import { Place, type DraftNode } from "./draft-node.ts";
 import { ElementsDraft } from "./elements-draft.ts";
 import { handedOut, printing } from "./field-handle.ts";
 import { fieldKey, tagOf } from "../crdt/field-tag.ts";
 import { MapDraft } from "./map-draft.ts";
-import type { Path } from "../operation.ts";
+import { checkKind, storedOtherwise, type FieldShape } from "../other-kinds.ts";
 import type { OperationList } from "./operation-list.ts";
 import { recordOf } from "../crdt/plain-node.ts";
 import type { Scope } from "./scope.ts";
 import { SharedDraft } from "./shared-draft.ts";
 import { TableDraft } from "./table-draft.ts";
-
-export interface FieldShape {
-  readonly name: string;
-  readonly kind: AnyKind;
-  /** The field's path in the entity, which consists of just its key. */
-  readonly path: Path;
-}
 
 export interface StateShape {
   readonly fields: readonly FieldShape[];
@@ -82,6 +74,15 @@ export class FieldDrafts {
     return recordOf(this.#shape.fields.map(({ name }, index) => [name, this.at(index).plain()]));
   }
 
+  /** Whether any field holds something, be it of another kind. */
+  get isAnyPresent(): boolean {
+    const { isBlank, entity } = this.scope;
+    return this.#shape.fields.some(
+      (field, index) =>
+        (!isBlank && storedOtherwise(entity, field) !== undefined) || this.at(index).isPresent,
+    );
+  }
+
   /** The fields that this turn has accessed so far, with their drafts. */
   used(): readonly (readonly [FieldShape, DraftNode])[] {
     const { fields } = this.#shape;
@@ -112,7 +113,10 @@ export class FieldDrafts {
   }
 
   #make(index: number): DraftNode {
-    const { kind, path } = this.#shape.fields[index]!;
+    const field = this.#shape.fields[index]!;
+    const { kind, path } = field;
+    const { isBlank, entity, document } = this.scope;
+    if (!isBlank) checkKind(entity, field, document?.working.document);
     return makeDraft(new Place(this.scope, kind, path, undefined));
   }
 }

@@ -263,7 +263,7 @@ test("what migrate threw is not told where errors are not exposed", () => {
   assert.match(message, /migrate from version 1 to 2 failed; the log of its node says why/);
 });
 
-test("a field that has changed its kind is refused with the way out, unless that was done before", () => {
+test("a field that has changed its kind is refused with the way out", () => {
   const state = { cents: crdt.register("0") };
   const handlers = {
     set: (ctx: HandlerContext<typeof state>) => {
@@ -273,11 +273,8 @@ test("a field that has changed its kind is refused with the way out, unless that
   const account = defineFunction({ version: 2, state, handlers, migrate: () => undefined });
   assert.match(
     failureOf(stageOf(account, written()), "account/a set").message,
-    /a field has become a register, but holds a counter: kinds never change; declare the old one/,
+    /state\.cents has become a register, but holds a counter: restart with the old kind/,
   );
-  const before = stageOf(defineFunction({ state, handlers }), written());
-  before.call("account/a set");
-  assert.equal(stageOf(account, before).call("account/a set").end, "done");
 });
 
 test("watchers see the state as queries do", () => {

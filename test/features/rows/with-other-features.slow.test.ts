@@ -214,7 +214,7 @@ for (const kind of ["map", "list"] as const) {
       migrate: () => undefined,
       handlers: { map: () => undefined },
     });
-    const advice = /has become .*table.*, but holds .*another name/;
+    const advice = /has become .*table.*, but holds .*(another|a new) name/;
     assert.throws(() => new Registry({ log: older }).checkReplacement({ log: retyped }), advice);
     await using cluster = await createTestCluster({ functions: { log: older }, partitions: 4 });
     const log = cluster.client.get("log", "a");

@@ -1,0 +1,58 @@
+/**
+ * Finds fields that are stored as another kind than the code declares. A field is stored under its kind
+ * and its name, so such a field would look empty. A deploy refuses that code, but a restart cannot know of it.
+ */
+import type { Doc } from "yjs";
+import { DataError } from "../model/data-error.ts";
+import { isSharedKind } from "../model/documents.ts";
+import type { AnyKind } from "./any-kind.ts";
+import { describedKind, describedTag, fieldKey, kindOf, tagOf } from "./crdt/field-tag.ts";
+import { kindOfRoot } from "./documents/tree.ts";
+import type { Entity } from "./entity.ts";
+import type { Path } from "./operation.ts";
+
+export interface FieldShape {
+  readonly name: string;
+  readonly kind: AnyKind;
+  /** The field's path in the entity, which consists of just its key. */
+  readonly path: Path;
+}
+
+/**
+ * Returns a field as it is stored, if the entity holds it only as another kind.
+ * @param lent the entity's document, if a turn has borrowed it
+ */
+export function storedOtherwise(
+  { contents, documentsIfAny }: Entity,
+  { name, kind, path }: FieldShape,
+  lent?: Doc,
+): FieldShape | undefined {
+  if (contents.get(path[0]!) !== undefined) return undefined;
+  const likely = isSharedKind(kind.kind) ? kind.kind : undefined;
+  const shared = lent
+    ? kindOfRoot(lent.share.get(name), likely)
+    : documentsIfAny?.kindOf(name, likely);
+  if (shared === kind.kind) return undefined;
+  const key =
+    shared === undefined ? contents.keyNamed(name) : fieldKey(tagOf({ kind: shared }, name), name);
+  return key === undefined ? undefined : { name, kind: kindOf(tagIn(key)), path: [key] };
+}
+
+/** @throws DataError `handler_error` if an entity holds a field only as another kind */
+export function checkKind(entity: Entity, field: FieldShape, lent?: Doc): void {
+  const stored = storedOtherwise(entity, field, lent);
+  if (stored === undefined) return;
+  const advice =
+    "restart with the old kind, and let migrate fill a field with a new name; " +
+    "or export the key and import it with --replace; or delete it";
+  throw new DataError("handler_error", undefined, `${changeOf(field, stored)}: ${advice}`);
+}
+
+export function changeOf({ name, kind }: FieldShape, { path }: FieldShape): string {
+  const held = describedTag(tagIn(path[0]!));
+  return `state.${name} has become ${describedKind(kind)}, but holds ${held}`;
+}
+
+function tagIn(key: string): string {
+  return key.slice(0, key.indexOf("/"));
+}
