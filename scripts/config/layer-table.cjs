@@ -322,6 +322,7 @@ exports.featureUses = {
   "failed-sends": ["events"],
   jobs: ["migration"],
   "lost-partitions": ["backup", "bucket", "deploy", "events", "unique"],
+  rows: ["search"],
   search: ["watch", "migration", "transactions"],
   tasks: ["timers", "events", "expiry", "search"],
   transactions: ["events"],

@@ -17,8 +17,9 @@ export type RowBound<K> = K extends readonly [...infer First, unknown]
       : Readonly<K>;
 
 /**
- * Selects the rows whose keys meet all conditions. A condition that is `undefined` is ignored. In a
- * bound, `Infinity` sorts after every key or item, and `-Infinity` before.
+ * Selects the rows whose keys meet all conditions. A bound that is `undefined` is ignored, and one of
+ * another type than the row keys is refused. In a bound, `Infinity` sorts after every key or item, and
+ * `-Infinity` before.
  */
 export interface RowConditions<K = RowKey> {
   readonly gt?: RowBound<K> | undefined;
@@ -27,9 +28,9 @@ export interface RowConditions<K = RowKey> {
   readonly lte?: RowBound<K> | undefined;
   /**
    * The beginning of string keys, or the first items of array keys: `["a"]` matches `["a"]` and
-   * `["a", 1]`, but not `["ab"]`.
+   * `["a", 1]`, but not `["ab"]`. `undefined` is refused.
    */
-  readonly prefix?: Exclude<RowBound<K>, number> | undefined;
+  readonly prefix?: Exclude<RowBound<K>, number>;
 }
 
 /** Selects one page of a table's rows. */
@@ -40,9 +41,8 @@ export interface RowRange<K = RowKey> extends RowConditions<K> {
    */
   readonly descending?: boolean | undefined;
   /**
-   * The most rows to return: up to 10,000, or `Infinity` for all. Always give `range` a limit: it
-   * has no cursor that would show that the default has left out rows, so the node warns of that.
-   * @default 100
+   * The most rows to return: up to 10,000, or `Infinity` for all.
+   * @default all for `range`, and 100 for `page`
    */
   readonly limit?: number | undefined;
 }
@@ -50,7 +50,7 @@ export interface RowRange<K = RowKey> extends RowConditions<K> {
 /** One page of a table's rows. */
 export type RowPage<V, K = RowKey> = {
   readonly items: readonly { readonly key: K; readonly value: V }[];
-  /** Pass it to `page` for the next page. It is safe in a URL. The last page has none. */
+  /** Pass it to `page` for the next page. It is encrypted, and safe in a URL. The last page has none. */
   readonly cursor?: string;
 };
 
@@ -59,14 +59,14 @@ export interface TableView<V, K = RowKey> {
   get(key: Readonly<K>): V | undefined;
   has(key: Readonly<K>): boolean;
   /**
-   * Returns rows in the order of their keys. For the next page, pass the last key as `gt`, or as
-   * `lt` when descending.
+   * Returns the matching rows in the order of their keys. To read on after a `limit`, pass the last
+   * key as `gt`, or as `lt` when descending.
    * @throws LatticeError `too_large` if the rows take more than 8 MiB
    */
   range(range?: RowRange<K>): [key: K, value: V][];
   /**
    * Returns the rows of a range that follow `cursor`. A page ends early at 512 KiB.
-   * @throws LatticeError `invalid_argument` for a malformed cursor
+   * @throws LatticeError `invalid_argument` for a cursor that is not from this table of this key
    */
   page(range?: RowRange<K> & { readonly cursor?: string | null | undefined }): RowPage<V, K>;
   /** Counts the rows that meet the conditions, without reading them. */

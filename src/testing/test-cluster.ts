@@ -294,12 +294,10 @@ export async function createTestCluster<F extends Functions>(
   const needsDisk = (own = functions as Functions): boolean =>
     dataDir ?? (acks === "durable" || isAnyDurable(functions) || isAnyDurable(own));
   const tasks = new TestTasks();
-  const onRangeWarning = printOnce();
   const cluster: SimulatedCluster = await SimulatedCluster.create({
     auth: typeof auth === "function" ? testAuth(auth, () => cluster.time) : auth,
     buggify: { runStep: tasks.runStep, onUnstoredEnd: tasks.onUnstoredEnd },
     onStart: tasks.observe,
-    featureOptions: () => ({ onRangeWarning }),
     functions,
     seed,
     ...(replicas === undefined ? {} : { replicas }),
@@ -318,16 +316,6 @@ export async function createTestCluster<F extends Functions>(
   const client = await cluster.time.settled(cluster.connect<F>(ids, auth && { auth: testToken }));
   const running = new RunningCluster<F>(cluster, client, tasks, needsDisk);
   return asyncDisposable(running, () => running.close());
-}
-
-/** Prints each warning once, however many nodes have it. */
-function printOnce(): (warning: string) => void {
-  const printed = new Set<string>();
-  return (warning) => {
-    // eslint-disable-next-line no-console -- the nodes' logs are silent, and test runners show the console
-    if (!printed.has(warning)) console.warn(`latticework: ${warning}`);
-    printed.add(warning);
-  };
 }
 
 function isAnyDurable(functions: Functions): boolean {

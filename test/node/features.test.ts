@@ -7,6 +7,7 @@ import { backupFeature } from "../../src/features/backup/feature.ts";
 import { bucketFeature } from "../../src/features/bucket/feature.ts";
 import { documentsFeature } from "../../src/features/documents/feature.ts";
 import { expiryFeature } from "../../src/features/expiry/feature.ts";
+import { rowsFeature } from "../../src/features/rows/feature.ts";
 import { searchFeature } from "../../src/features/search/feature.ts";
 import { timersFeature } from "../../src/features/timers/feature.ts";
 import { MetricsPage } from "../../src/gateway/metrics.ts";
@@ -42,7 +43,7 @@ const cases: { name: string; without: readonly Feature[]; gone: string }[] = [
     without: [timersFeature, expiryFeature, backupFeature, bucketFeature],
     gone: "schedule",
   },
-  { name: "search", without: [searchFeature], gone: "(search)" },
+  { name: "search", without: [searchFeature, rowsFeature], gone: "(search)" },
   { name: "documents", without: [documentsFeature], gone: "(document)" },
   { name: "any feature", without: allFeatures, gone: "emit" },
 ];
@@ -75,9 +76,10 @@ test("a feature that lacks one which it uses says so when the node starts", asyn
 
 /** The features that cannot start without a given one. */
 const dependents: Readonly<Record<string, readonly string[]>> = {
-  migrationFeature: ["watchFeature", "searchFeature"],
-  watchFeature: ["searchFeature"],
-  openChangesFeature: ["searchFeature", "transactionsFeature"],
+  migrationFeature: ["watchFeature", "searchFeature", "rowsFeature"],
+  watchFeature: ["searchFeature", "rowsFeature"],
+  searchFeature: ["rowsFeature"],
+  openChangesFeature: ["searchFeature", "rowsFeature", "transactionsFeature"],
   timersFeature: ["expiryFeature", "backupFeature", "bucketFeature"],
   backupFeature: ["bucketFeature"],
   eventsFeature: ["tasksFeature", "transactionsFeature", "connectorsFeature"],

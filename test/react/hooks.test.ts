@@ -219,7 +219,8 @@ test("<Activity> gives a list its value and pages back, and then their changes",
   const view = mount(() =>
     usePages((c, cursor) => c.get("board", "b").watch("cards", { cursor, limit: 2 })),
   );
-  for (let page = 0; page < 3; page++) {
+  await cluster.advance(1_000);
+  for (let page = 0; page < 2; page++) {
     view.now().loadMore();
     await cluster.advance(100);
   }

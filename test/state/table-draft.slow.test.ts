@@ -89,7 +89,7 @@ test("reads between thousands of writes apply each write once", (t) => {
   rows.set(0, 0);
   assert.equal(rows.size, 2_001);
   assert.equal(write.mock.callCount(), 2_000);
-  assert.equal(rows.range().length, 100);
+  assert.equal(rows.range().length, 2_001);
 });
 
 test("values are copies, and one that is changed but not written back is noticed", () => {
@@ -162,7 +162,7 @@ test("a key's tables hold 64 MiB beside its other state, and can always shrink",
   assert.throws(() => commit(entity, ({ more }) => more.set(0, large)), full);
   assert.equal(clone.mock.callCount(), 0);
   assert.throws(() => commit(entity, ({ map }) => map.set("b", large)), /crdt\.table\(\)/);
-  const tooMany = { code: "too_large", problem: /lower the limit to 8,/ };
+  const tooMany = { code: "too_large", problem: /a limit of at most 8,/ };
   assert.throws(() => draftOf(entity).view.rows.range(), tooMany);
 
   // A migration that overfills the key still lets a handler delete rows.
@@ -200,17 +200,17 @@ test("a turn deletes as many rows as fit in one message", () => {
   assert.equal(Math.round(draft.finish()!.delta.length / 2 ** 20), 12);
 });
 
-test("a limit of Infinity returns all rows, or fails with a limit that works", () => {
+test("a range without a limit returns all rows, or fails with a limit that works", () => {
   const entity = Entity.create("f/k");
   const fill = (from: number, count: number, value: string) =>
     commit(entity, ({ rows }) => {
       for (let key = from; key < from + count; key++) rows.set(key, value);
     });
   fill(0, 12_000, "");
-  assert.equal(draftOf(entity).view.rows.range({ limit: Infinity }).length, 12_000);
+  assert.equal(draftOf(entity).view.rows.range().length, 12_000);
   for (let key = 12_000; key < 12_009; key++) fill(key, 1, "x".repeat(1_000_000));
   const { rows } = draftOf(entity).view;
-  const tooLarge = { code: "too_large", message: /lower the limit to 10000,/ };
+  const tooLarge = { code: "too_large", message: /a limit of at most 10000,/ };
   assert.throws(() => rows.range({ limit: Infinity }), tooLarge);
   const { items, cursor } = rows.page({ limit: Infinity });
   assert.deepEqual([items.length, typeof cursor], [12_000, "string"]);
@@ -218,17 +218,23 @@ test("a limit of Infinity returns all rows, or fails with a limit that works", (
     assert.throws(() => rows.range({ limit }), /limit must be Infinity or a whole number/);
 });
 
-test("a bound that matches rows only by its type gets a warning, and no other does", () => {
+test("a bound that matches rows only by its type is refused, and no other is", () => {
   const pairs = [1, 2, 3].map((at) => [at, "id"]);
-  const cases: [RowKey[], RowConditions, count: number, warning?: string][] = [
-    [[1], { lt: "0" }, 1, "lt is a string"],
-    [[1, 2, "meta"], { lt: "0" }, 2, "lt is a string"],
-    [[1, 2, []], { gte: 0, lt: [0] }, 3, "lt is an array"],
-    [["a"], { gt: 5 }, 1, "gt is a number"],
-    [[...pairs, "meta"], { gte: 9 }, 4, "gte is a number"],
-    [[...pairs, []], { gte: 9 }, 4, "gte is a number"],
-    [pairs, { lte: ["0", Infinity] }, 3, "item 1 of lte is a string"],
-    [[["tea", 5]], { prefix: ["tea"], lt: ["tea", "0"] }, 1, "item 2 of lt is a string"],
+  const cases: [RowKey[], RowConditions, countOrProblem: number | string][] = [
+    [[1], { lt: "0" }, "lt is a string"],
+    [[1, 2, "meta"], { lt: "0" }, "lt is a string"],
+    [[1, 2, []], { gte: 0, lt: [0] }, "lt is an array"],
+    [["a"], { gt: 5 }, "gt is a number"],
+    [[...pairs, "meta"], { gte: 9 }, "gte is a number"],
+    [[...pairs, []], { gte: 9 }, "gte is a number"],
+    [pairs, { lte: ["0", Infinity] }, "item 1 of lte is a string"],
+    [[["tea", 5]], { prefix: ["tea"], lt: ["tea", "0"] }, "item 2 of lt is a string"],
+    [[1, 2], { gte: "2020-01-01" }, "gte is a string"],
+    [[1, 2], { gte: "1", lt: "3" }, "gte is a string"],
+    [["2026-01-01"], { lt: 1_800_000_000_000 }, "lt is a number"],
+    [pairs, { prefix: ["1"] }, "item 1 of prefix is a string"],
+    [["meta"], { gte: 0, lt: 9 }, 0],
+    [[1, 2], { prefix: "user:" }, 0],
     [[1, 2, "meta"], { gt: 1 }, 2],
     [[1, 2, "meta"], { lt: "meta" }, 2],
     [[1, 2, "b"], { gte: "a", lt: "c" }, 1],
@@ -238,11 +244,12 @@ test("a bound that matches rows only by its type gets a warning, and no other do
     [pairs, { gt: -Infinity, lt: Infinity }, 3],
     [["\uffff", ["\u{10ffff}"]], { lt: [Infinity], gte: [] }, 1],
   ];
-  for (const [keys, conditions, count, warning] of cases) {
+  for (const [keys, conditions, expected] of cases) {
     const draft = draftOf(Entity.create("f/k"));
     for (const key of keys) draft.live.rows.set(key, 1);
-    const found = [draft.live.rows.range(conditions).length, draft.boundWarning?.split(/: |,/)[1]];
-    assert.deepEqual(found, [count, warning], JSON.stringify(conditions));
+    const count = () => draft.live.rows.range(conditions).length;
+    if (typeof expected === "number") assert.equal(count(), expected, JSON.stringify(conditions));
+    else assert.throws(count, { code: "invalid_argument", message: new RegExp(`: ${expected}, `) });
   }
 });
 

@@ -19,8 +19,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   await connected(invocation, async (client) => {
     const read = operationOf(client.get(functionName, key), rowsOperation);
     for (;;) {
-      const { rows, hasMore, warning } = (await read({ table, range })) as RowsView;
-      if (warning !== undefined && range.after === undefined) terminal.comment(printable(warning));
+      const { rows, hasMore } = (await read({ table, range })) as RowsView;
       for (const row of rows) terminal.result(jsonOf(row), () => row.map(cellOf).join("\t"));
       if (rows.length === 0) terminal.comment("no matching rows");
       range = { ...range, limit: Number(range.limit) - rows.length, after: rows.at(-1)?.[0] };

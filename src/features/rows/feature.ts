@@ -1,16 +1,22 @@
-/** Reads the rows of any table, for the HTTP API, the console and the command line. */
+/** Reads the rows of any table for the HTTP API, the console and the command line, and encrypts the cursors of tables. */
 import { rowsOperation } from "../../model/readings.ts";
 import { checkStateReader } from "../../runtime/clients/state-access.ts";
 import type { TurnContext } from "../../runtime/context/turn-context.ts";
-import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
-import { readRows } from "./read-rows.ts";
-import { tableWarnings } from "./table-warnings.ts";
+import { searchFeature } from "../search/feature.ts";
+import { readRows, tableNamesOf } from "./read-rows.ts";
+import { TurnCursors } from "./turn-cursors.ts";
 
-export function rowsFeature(runtime: Runtime, options: FeatureOptions): Hooks {
+export function rowsFeature(runtime: Runtime): Hooks {
   const { registry } = runtime;
+  const { keyRing } = runtime.use(searchFeature);
   return {
-    ...tableWarnings(runtime, options),
+    ifUsed: {
+      by: (registered) => tableNamesOf(registered).length > 0,
+      beforeHandler: (turn, _entity, host = turn) =>
+        turn.draft!.encryptCursors(new TurnCursors(runtime, keyRing, host)),
+    },
     operations: {
       [rowsOperation]: {
         runsOn: "turn",

@@ -30,9 +30,7 @@ export function readRows(context: TurnContext, input: unknown): Value {
     const name = checkTable(turn.operation.function, table);
     if (!isRecord(range)) throw invalid("rows", "range must be an object");
     turn.draft!.readAsStored();
-    const page = pageOf(turn.draft!.view[name] as TableView<Value>, range);
-    const warning = turn.draft!.boundWarning;
-    return warning === undefined ? page : { ...page, warning };
+    return pageOf(turn.draft!.view[name] as TableView<Value>, range);
   } catch (error) {
     // The reader made the mistake, so it must not be logged as an error of the function.
     throw error instanceof LatticeError ? turn.refuse(error) : error;

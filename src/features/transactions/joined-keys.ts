@@ -56,7 +56,7 @@ export class StandIns implements JoinedKeys {
     if (turn.part === undefined && (hasAwaited || queues.get(address.name)?.isHeld === true))
       turn.promote();
     if (turn.part?.lockNow(address) === false) throw isHeld(standIn);
-    this.#begin(standIn, this.#storeOf(turn));
+    this.#begin(standIn, turn);
     if (turn.part === undefined && turn.joined === undefined) this.#observe(turn);
     turn.addJoined(standIn);
     return standIn;
@@ -132,7 +132,8 @@ export class StandIns implements JoinedKeys {
    * Starts `standIn`, the placeholder turn of an entity that joins a transaction. Runs the checks
    * that any turn must pass, then creates the draft that collects the entity's changes.
    */
-  #begin(standIn: Turn, store: Store): void {
+  #begin(standIn: Turn, host: Turn): void {
+    const store = this.#storeOf(host);
     const { hooks, platform } = this.#runtime;
     const now = platform.clock.now();
     const open = store.open(standIn.request.address);
@@ -146,7 +147,7 @@ export class StandIns implements JoinedKeys {
     standIn.enter("running");
     const start = { hybridTime: store.hybridTime(now), isEmpty: admission !== undefined };
     standIn.draft = draftOf(standIn, open, start);
-    hooks.of(standIn.operation.function).beforeHandler(standIn, open.entity);
+    hooks.of(standIn.operation.function).beforeHandler(standIn, open.entity, host);
   }
 }
 

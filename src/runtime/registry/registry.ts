@@ -449,10 +449,7 @@ function register(
     shape: definition.state,
     isStateless: definition.isStateless,
     settings: definition.settings,
-    code: {
-      ...codeOf(definition),
-      warn: (warning) => userCode.warn(name, warning),
-    },
+    code: codeOf(definition),
     isReplaced: false,
     hookChoice: -1,
     definition,

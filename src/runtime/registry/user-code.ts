@@ -4,7 +4,6 @@
  * that feature, the code simply runs.
  */
 import type { LatticeError } from "../../model/error.ts";
-import type { TableWarning } from "../../state/tables/table-warning.ts";
 
 /** Identifies a piece of user code and the entity that it runs for. */
 export interface CodeSite {
@@ -33,8 +32,6 @@ export class UserCode {
    * `site`.
    */
   watch: <T>(site: CodeSite, code: () => T) => T = (_, code) => code();
-  /** Takes the warnings about how any code of a function reads its tables. The rows feature logs them. */
-  warn: (functionName: string, warning: TableWarning) => void = () => undefined;
   /** Callbacks that run whenever a quarantine ends, so that refused work can resume. */
   readonly onRelease: (() => void)[] = [];
 

@@ -106,7 +106,6 @@ export function draftOf(
     hybridTime: stamp,
     hasExpired: isEmpty,
     code,
-    handler: turn.operation.name,
     storesVersion: !isQuery,
   });
 }

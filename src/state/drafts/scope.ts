@@ -9,9 +9,8 @@ import type { Copies } from "./copies.ts";
 import { isPresent, type StateNode } from "../crdt/dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
 import type { Entity } from "../entity.ts";
-import type { Code } from "../envelope/code-version.ts";
 import type { Path } from "../operation.ts";
-import type { TableWarning } from "../tables/table-warning.ts";
+import type { CursorCipher } from "../tables/row-page.ts";
 import { TableBudget } from "./table-budget.ts";
 
 /** The limit on an entity's encoded state, excluding tables, texts, lists and documents. */
@@ -27,9 +26,8 @@ export class Scope {
    * first reads an object, array or bytes.
    */
   copies: Copies | undefined;
-  /** The user's code that uses this scope, and the name of its handler or query. */
-  code: Code | undefined = undefined;
-  handler: string | undefined = undefined;
+  /** Encrypts the cursors of tables, if a handler or a query uses this scope. */
+  cursors: CursorCipher | undefined = undefined;
   /**
    * How the schemas of fields apply. `migrate` may meet and write older forms, so it sees all that is
    * stored, and its writes are checked when it ends. An operator reads values as they are `stored`.
@@ -37,8 +35,6 @@ export class Scope {
   schemas: "checked" | "migrating" | "stored" = "checked";
   /** The size of this turn's changes to tables; made when first needed. */
   tableBudgetIfAny: TableBudget | undefined;
-  /** Describes the first bound on a table in this turn that had the wrong type. */
-  boundWarning: string | undefined;
   /** Whether the committed state is hidden, because it has expired or this turn has deleted it. */
   isBlank: boolean;
   /** Whether this turn has deleted the entity. */
@@ -57,12 +53,6 @@ export class Scope {
     this.entity = entity;
     this.writer = writer;
     this.isBlank = isBlank;
-  }
-
-  /** Reports a doubtful read of a table. */
-  warn(type: TableWarning["type"], text: string): void {
-    if (type === "bound") this.boundWarning ??= text;
-    this.code?.warn?.({ type, text, entity: this.entity.name, handler: this.handler });
   }
 
   /** Continues on the result of an earlier draft, whose changes count towards this turn's limits. */

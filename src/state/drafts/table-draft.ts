@@ -20,7 +20,6 @@ import {
   parseConditions,
   parsePage,
   parseRange,
-  rangeRowsDefault,
   rangeRowsMax,
   type Bounds,
   type Range,
@@ -262,7 +261,7 @@ const none: Change = {
 
 function rangeTooLarge(table: string, fitCount: number): DataError {
   const rule = `one range may return ${tableLimits.rangeBytesMax / 1024 / 1024} MiB of rows`;
-  const advice = `lower the limit to ${Math.min(fitCount, rangeRowsMax)}, and pass the last row's key as gt or lt to read on`;
+  const advice = `give a limit of at most ${Math.min(fitCount, rangeRowsMax)}, and pass the last row's key as gt or lt to read on`;
   return new DataError("too_large", undefined, `${table}: ${rule}; ${advice}`);
 }
 
@@ -293,16 +292,15 @@ export class TableHandle implements Table<Value> {
     const draft = this.#readable();
     const range = parseRange(options, this.#name);
     this.#checkTypes(options, range);
-    const rows = draft.range(range, this.#isWritable);
-    if (options?.limit === undefined) this.#warnOfDefaultLimit(range, rows.length);
-    return rows;
+    return draft.range(range, this.#isWritable);
   }
 
   page(options?: object): RowPage<Value> {
     const draft = this.#readable();
     const range = parsePage(options, this.#name);
     this.#checkTypes(options, range);
-    const { rows, ...rest } = rowPage(draft.current(), range, this.#name);
+    const { entity, cursors } = draft.place.scope;
+    const { rows, ...rest } = rowPage(draft.current(), range, [entity.name, this.#name], cursors);
     const items = rows.map(([key, cell]) => ({
       key: decodeRowKey(key),
       value: draft.copy(key, this.#isWritable, cell)!,
@@ -342,21 +340,7 @@ export class TableHandle implements Table<Value> {
   }
 
   #checkTypes(conditions: object | undefined, selected: Bounds): void {
-    const warning = checkBoundTypes(this.#draft.current(), conditions, selected, this.#name);
-    if (warning !== undefined) this.#draft.place.scope.warn("bound", warning);
-  }
-
-  #warnOfDefaultLimit({ from, to }: Bounds, rowCount: number): void {
-    const { scope } = this.#draft.place;
-    const table = this.#draft.current();
-    const isCut = rowCount === rangeRowsDefault && table.rank(to) - table.rank(from) > rowCount;
-    const effect = isCut
-      ? `returned only the first ${rangeRowsDefault} rows, and left out the rest`
-      : `will return only the first ${rangeRowsDefault} rows once there are more`;
-    scope.warn(
-      isCut ? "cut" : "no-limit",
-      `${this.#name}.range() has no limit, so it ${effect}. Give it a limit, or limit: Infinity for all rows`,
-    );
+    checkBoundTypes(this.#draft.current(), conditions, selected, this.#name);
   }
 
   #readable(): TableDraft {

@@ -20,14 +20,11 @@ import { asCell } from "../crdt/dict-node.ts";
 import { isHiddenField, versionField } from "../crdt/field-tag.ts";
 import type { EntityParts } from "../entity-parts.ts";
 import type { Operation, WriteOperation } from "../operation.ts";
-import type { TableWarning } from "../tables/table-warning.ts";
 
 /** The version of the function code that a turn runs, and whether that code has a `migrate`. */
 export interface Code {
   readonly version: number;
   readonly migrates: boolean;
-  /** Is told each time that the code reads a table in a doubtful way. */
-  readonly warn?: (warning: TableWarning) => void;
 }
 
 type Stamped = Pick<EntityParts, "contents" | "context">;

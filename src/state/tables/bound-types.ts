@@ -1,6 +1,6 @@
 /**
- * Finds bounds that have another type than the row keys. Numbers sort before strings, and strings
- * before arrays, so such a bound matches rows whatever its value is.
+ * Refuses bounds that have another type than the row keys. Numbers sort before strings, and strings
+ * before arrays, so such a bound selects all rows or none, whatever its value is.
  */
 import type { RowConditions, RowKey } from "../../definition/table.ts";
 import { encodeRowKey, highest, isInfinite, tableRefusal } from "./row-key.ts";
@@ -15,10 +15,8 @@ const types = {
 } as const;
 
 /**
- * Refuses `{ gte: time }` on a table whose keys are all like `[time, id]`. Other mismatches only get
- * a warning, because a table may mix types on purpose.
+ * A table may mix types on purpose, so this refuses only the bounds whose result would be decided by types.
  * @param conditions the argument of `range` or `count`, which was parsed into `selected`
- * @returns the warning, if any
  * @throws DataError `invalid_argument`
  */
 export function checkBoundTypes(
@@ -26,9 +24,8 @@ export function checkBoundTypes(
   conditions: RowConditions | undefined,
   selected: Bounds,
   place: string,
-): string | undefined {
-  if (conditions === undefined || table.size === 0) return undefined;
-  let warning: string | undefined;
+): void {
+  if (conditions === undefined || table.size === 0) return;
   for (const name of conditionNames) {
     const bound = conditions[name];
     if (bound == null || isInfinite(bound)) continue;
@@ -37,11 +34,9 @@ export function checkBoundTypes(
       const advice = `write { ${name}: [value] }`;
       throw tableRefusal(place, `the row keys are arrays, so ${name} must be one too; ${advice}`);
     }
-    const mismatch = name === "prefix" ? undefined : mismatchOf(table, name, bound, selected);
-    if (mismatch !== undefined)
-      warning = `${place}: ${mismatch}, so it matches rows of another type whatever its value is; give it the type of the row keys`;
+    const problem = mismatchOf(table, name, bound, selected);
+    if (problem !== undefined) throw tableRefusal(place, problem);
   }
-  return warning;
 }
 
 /**
@@ -50,7 +45,7 @@ export function checkBoundTypes(
  */
 function mismatchOf(
   table: TableNode,
-  name: "gt" | "gte" | "lt" | "lte",
+  name: (typeof conditionNames)[number],
   bound: RowKey,
   selected: Bounds,
 ): string | undefined {
@@ -59,6 +54,10 @@ function mismatchOf(
     if (isInfinite(part)) break;
     const prefix = index === 0 ? "" : encodeRowKey(items.slice(0, index - 1), name);
     const type = typeOfKey(part);
+    const what = (): string => `${index === 0 ? name : `item ${index} of ${name}`} is ${type.name}`;
+    if (isUnconverted(table, prefix, part))
+      return `${what()}, but no row key has that type there; convert it to the type of the row keys`;
+    if (name === "prefix") continue;
     const [from, to] = name.startsWith("lt")
       ? [prefix + types.number.from, prefix + type.from]
       : [prefix + type.to, prefix + highest];
@@ -67,9 +66,23 @@ function mismatchOf(
       continue;
     // The key of a row is a cursor, with which pages pass from one type to the next.
     if (!items.some(isInfinite) && table.has(encodeRowKey(bound, name))) break;
-    return `${index === 0 ? name : `item ${index} of ${name}`} is ${type.name}`;
+    const advice = "give it the type of the row keys, or if those have several, give both bounds";
+    return `${what()}, so it matches rows of another type whatever its value is; ${advice}`;
   }
   return undefined;
+}
+
+/** The encodings of the strings that begin with a digit, as numbers and dates in text do. */
+const numerals = { from: "S0", to: "S:" };
+
+/**
+ * Whether a bound is a number where the row keys are only numerals, or the reverse.
+ * @param prefix the encoded items before the bound's `part`
+ */
+function isUnconverted(table: TableNode, prefix: string, part: RowKey): boolean {
+  const has = ({ from, to }: Bounds): boolean => countIn(table, prefix + from, prefix + to) > 0;
+  if (typeof part === "number") return has(numerals) && !has(types.number);
+  return typeof part === "string" && /^-?\d/.test(part) && has(types.number) && !has(types.string);
 }
 
 function typeOfKey(key: RowKey): Bounds & { readonly name: string } {

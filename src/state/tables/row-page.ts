@@ -1,4 +1,7 @@
-/** Selects the rows of a table's `page`. A cursor is the key of a page's last row, as URL-safe text. */
+/**
+ * Selects the rows of a table's `page`. A plain cursor is the key of a page's last row, as URL-safe text.
+ * Handlers and queries get it encrypted, because they may hide that row from their callers.
+ */
 import { decodeBase64, encodeBase64 } from "../../codec/base64.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { endsOf, spanGrowth } from "../../model/cursor-span.ts";
@@ -10,27 +13,38 @@ import type { TableNode } from "./table-node.ts";
 /** Half of what a query may return, which leaves room for what it adds to the rows. */
 const pageBytesMax = 512 * 1024;
 
+/** Encrypts and decrypts cursors. `table` names the key and the field to which they belong. */
+export interface CursorCipher {
+  seal(table: TableName, plain: string): string;
+  /** Returns `undefined` for a cursor of another table, or a forged one. */
+  open(table: TableName, cursor: string): string | undefined;
+}
+
+export type TableName = readonly [entity: string, field: string];
+
 type Row = readonly [key: string, cell: CellEntry];
 
 /**
- * @param place names the table in errors
+ * @param cipher is absent for code whose cursors reach no caller, such as `migrate`
  * @throws DataError `invalid_argument` for a malformed cursor
  */
 export function rowPage(
   table: TableNode,
   range: PageRange,
-  place: string,
+  name: TableName,
+  cipher: CursorCipher | undefined,
 ): { readonly rows: readonly Row[]; readonly cursor?: string } {
   const { from, to } = endsOf(range.cursor);
   const room = to === undefined ? range.limit : range.limit * spanGrowth;
-  const bounds = narrowed(range, keyOf(from, place), keyOf(to, place));
+  const bounds = narrowed(range, keyOf(from, name, cipher), keyOf(to, name, cipher));
   const rows: Row[] = [];
   let bytes = 0;
   for (const [key, cell] of table.rows({ ...range, ...bounds })) {
     bytes += key.length + winner(cell).bytes;
     if (rows.length === room || (bytes > pageBytesMax && rows.length > 0)) {
       rows.splice(range.limit);
-      return { rows, cursor: cursorOf(rows.at(-1)![0]) };
+      const plain = cursorOf(rows.at(-1)![0]);
+      return { rows, cursor: cipher?.seal(name, plain) ?? plain };
     }
     rows.push([key, cell]);
   }
@@ -52,12 +66,19 @@ function cursorOf(key: string): string {
   return text.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "~");
 }
 
-function keyOf(cursor: string | undefined, place: string): string | undefined {
+function keyOf(
+  cursor: string | undefined,
+  name: TableName,
+  cipher: CursorCipher | undefined,
+): string | undefined {
   if (!cursor) return undefined;
-  const text = cursor.replaceAll("-", "+").replaceAll("_", "/").replaceAll("~", "=");
+  const [, place] = name;
+  const plain = cipher === undefined ? cursor : (cipher.open(name, cursor) ?? "");
+  const text = plain.replaceAll("-", "+").replaceAll("_", "/").replaceAll("~", "=");
   try {
     return encodeRowKey(decodeValue(decodeBase64(text) ?? new Uint8Array()), place);
   } catch {
-    throw tableRefusal(place, "cursor must come from an earlier page of this table");
+    const advice = "start again without one";
+    throw tableRefusal(place, `cursor must come from an earlier page of this table; ${advice}`);
   }
 }

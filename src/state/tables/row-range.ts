@@ -3,7 +3,7 @@ import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { typeOf } from "../../model/shown.ts";
 import { encodeBound, encodeRowKey, highest, tableRefusal } from "./row-key.ts";
 
-export const rangeRowsDefault = 100;
+const pageRowsDefault = 100;
 export const rangeRowsMax = 10_000;
 
 /** The encoded row keys with `from <= key < to`. `from` is never greater than `to`. */
@@ -38,9 +38,9 @@ export function parseConditions(conditions: unknown, place: string): Bounds {
 }
 
 /** Parses the argument of `range`, and fails like `parseConditions`. */
-export function parseRange(range: unknown, place: string): Range {
+export function parseRange(range: unknown, place: string, limitDefault = Infinity): Range {
   const options = checkOptions(range, rangeNames, place);
-  const { descending = false, limit = rangeRowsDefault } = options;
+  const { descending = false, limit = limitDefault } = options;
   if (typeof descending !== "boolean")
     throw tableRefusal(place, "descending must be true or false");
   if (!isLimit(limit)) {
@@ -57,7 +57,7 @@ export function parsePage(page: unknown, place: string): PageRange {
   if (cursor != null && typeof cursor !== "string")
     throw tableRefusal(place, `cursor must be a string, not ${typeOf(cursor)}`);
   if (range["limit"] === 0) throw tableRefusal(place, "the limit of a page must be at least 1");
-  return { ...parseRange(range, place), cursor: cursor ?? "" };
+  return { ...parseRange(range, place, pageRowsDefault), cursor: cursor ?? "" };
 }
 
 function isLimit(limit: unknown): limit is number {
@@ -83,8 +83,7 @@ function checkOptions(options: unknown, known: readonly string[], place: string)
  * @param cursor the one that may be `null`, for a first page. Another `null` may be a missing cutoff.
  */
 function boundsOf(options: Options, place: string, cursor?: "gt" | "lt"): Bounds {
-  if (typeof options["prefix"] === "number")
-    throw tableRefusal(place, "prefix must be a string, or an array such as [number]");
+  if ("prefix" in options) checkPrefix(options["prefix"], place);
   let from = "";
   let to = highest;
   for (const name of conditionNames) {
@@ -97,6 +96,13 @@ function boundsOf(options: Options, place: string, cursor?: "gt" | "lt"): Bounds
     if (bounds.to < to) to = bounds.to;
   }
   return { from, to: to < from ? from : to };
+}
+
+function checkPrefix(prefix: unknown, place: string): void {
+  if (typeof prefix === "number")
+    throw tableRefusal(place, "prefix must be a string, or an array such as [number]");
+  if (prefix === undefined)
+    throw tableRefusal(place, "prefix is undefined; to select every row, leave it out");
 }
 
 /** The bounds of one condition. The least string above `key` is `key` followed by U+0000. */

@@ -60,7 +60,7 @@ test("pages return every matching row once, in both directions", async () => {
   assert.deepEqual((await keysOf("prefix=[1]&limit=1")).flat(), keys.slice(-4, -1));
   const page = { rows: [["7", "x"]], hasMore: true, offset: 121, size: 127 };
   assert.deepEqual(await ask('gte="7"&limit=1'), page);
-  assert.match((await ask('lt="5"')).warning!, /^lines: lt is a string/);
+  assert.match((await ask('lt="5"')).detail, /lines: lt is a string/);
   assert.equal((await ask("lt=50&descending&limit=20")).offset, 30);
 });
 

@@ -2,8 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
-import type { Logger } from "../../../src/platform/platform.ts";
-import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const state = { rows: crdt.table<string>(), list: crdt.list<string>() };
@@ -22,7 +20,6 @@ const log = defineFunction({
     },
   },
   queries: {
-    countBelow: (ctx, lt: string) => ctx.state.rows.count({ lt }),
     rowKeys: (ctx) => ctx.state.rows.range().map(([key]) => key),
   },
 });
@@ -44,24 +41,16 @@ const writer = defineFunction({
 
 async function begin() {
   const functions = { log, strict, writer };
-  const warnings: string[] = [];
-  const logger = (): Logger => ({
-    ...silentLogger,
-    warn: (text) => void warnings.push(text),
-    child: logger,
-  });
   const cluster = await SimulatedCluster.create({
     functions,
     seed: 1,
     hasDisks: true,
-    logger,
   });
   cluster.start("a", { join: [] });
   await cluster.time.sleep(1_000);
   const node = () => cluster.running()[0]!;
   return {
     cluster,
-    warnings,
     node,
     run: <T>(call: Promise<T>) => cluster.time.settled(call),
     key: () => node().get<typeof log>("log", "k"),
@@ -105,11 +94,4 @@ test("migrate copies a full list into a table", async () => {
   const copying = await deploy((index) => index);
   assert.equal(await run(copying.size()), 4);
   assert.equal(await run(copying.touch()), 4);
-});
-
-test("a bound of the wrong type is logged once", async () => {
-  const { run, key, warnings } = await begin();
-  await run(key().put(5));
-  for (const bound of ["1", "2"]) assert.equal(await run(key().countBelow(bound)), 1);
-  assert.equal(warnings.filter((text) => text.startsWith("rows: lt is a string")).length, 1);
 });

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { LatticeError, type Functions } from "latticework";
+import { crdt, defineFunction, LatticeError, type Functions } from "latticework";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
@@ -147,6 +147,23 @@ describe("the samples", { concurrency: 8 }, () => {
       assert.deepEqual((await shop.page(cursor)).items, [{ key: "second", values: { cents: 2 } }]);
     });
   }
+
+  test("a table's cursor that 0.9.0 has encrypted still works", async (t) => {
+    const log = defineFunction({
+      state: { rows: crdt.table() },
+      handlers: {
+        page({ state: { rows } }, cursor?: string) {
+          for (const key of [1, 2]) rows.set(key, 0);
+          return rows.page({ cursor, limit: 1 });
+        },
+      },
+    });
+    const nodes = await open(t, "cursors/0.8.0", { ...cursors.functionsThat(), log });
+    const key = nodes[0]!.get<typeof log>("log", "a").with({ timeoutMs: patienceMs });
+    const cursor =
+      "eryOKNIGxB8QFq0-XZ4n1ZH5YBa6PPdD0vJ7YGZJDjj27fYqjgyrtQHPVjMcvBMJaon-ymFbZBqkM4HKUaT4akLxwAXw75CxfLgTSrHFSumPdmaEfJjwzy7pSILJ1keTvJv1eKAaxAayuMmU2leYZVWOaRCjozrsMSl6rI1A-WFjoOgh9liBRPQylde__5RwC";
+    assert.deepEqual(await key.page(cursor), { items: [{ key: 2, value: 0 }] });
+  });
 
   for (const format of eventFormats) {
     test(`events, followers and texts go on from data folders of ${format}`, async (t) => {

@@ -1,4 +1,5 @@
 /** Encrypts and decrypts cursors with the secrets that this node knows. README.md has the rules. */
+import { hash53 } from "../../../codec/hash53.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { Siv } from "../../../platform/node/siv.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
@@ -7,13 +8,22 @@ import { exchange, storeOperations } from "./key-store.ts";
 
 /** Asks a node for the secrets that it knows. */
 const knownOperation: RequestName<null, readonly string[]> = "(cursor-secrets)";
-/** The first character of an encrypted cursor. A plain one begins with `W`. */
+/** The first character of an encrypted cursor. No plain one of a search or a table begins with it. */
 const sealedMark = "e";
 /** A cursor is padded to a multiple of this, so that nearly all have the same length. */
 const blockBytes = 128;
 /** How long a node waits for secrets before it does without them. */
 const patienceMs = 1_000;
 const storeAgainMs = 5_000;
+/** How many cursors a node remembers as fitting none of the cluster's secrets. */
+const foreignMax = 4_096;
+
+/** The answer of a method that cannot wait, while the node fetches secrets. */
+export const notYet = Symbol("not yet");
+
+export function isSealed(cursor: string): boolean {
+  return cursor.startsWith(sealedMark);
+}
 
 export class KeyRing {
   readonly #runtime: Runtime;
@@ -21,6 +31,9 @@ export class KeyRing {
   #ciphers = new Map<string, Siv>();
   /** The secret that this node proposes if the cluster has none. */
   #proposal: string | undefined;
+  #isObtaining = false;
+  /** By their hashes, the cursors that `openNow` could not decrypt, and whether the search for a secret has ended. */
+  readonly #foreign = new Map<number, boolean>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -37,6 +50,18 @@ export class KeyRing {
   /** Encrypts a plain cursor. It never fails. */
   async seal(cursor: string): Promise<string> {
     if (this.#ciphers.size === 0) await this.#obtain();
+    return this.#sealed(cursor);
+  }
+
+  /** Like `seal`, for code that cannot wait. */
+  sealNow(cursor: string): string | typeof notYet {
+    if (this.#ciphers.size > 0) return this.#sealed(cursor);
+    if (!this.#isObtaining) void this.#obtain();
+    this.#isObtaining = true;
+    return notYet;
+  }
+
+  #sealed(cursor: string): string {
     const [cipher] = this.#ciphers.values();
     const json = Buffer.from(cursor, "base64url");
     const padded = Buffer.alloc(Math.ceil(json.length / blockBytes) * blockBytes, " ");
@@ -49,18 +74,39 @@ export class KeyRing {
    * @throws LatticeError `unavailable` if the stored secrets are needed, and cannot be read
    */
   async open(cursor: string): Promise<string | undefined> {
-    if (!cursor.startsWith(sealedMark)) return cursor;
-    const bytes = Buffer.from(cursor.slice(sealedMark.length), "base64url");
-    let plain: Uint8Array | undefined;
-    const isOpened = (): boolean => {
-      for (const cipher of this.#ciphers.values()) plain ??= cipher.decrypt(bytes);
-      return plain !== undefined;
-    };
+    if (!isSealed(cursor)) return cursor;
+    let plain: string | undefined;
+    const isOpened = (): boolean => (plain ??= this.#opened(cursor)) !== undefined;
     if (!isOpened() && !(await this.#learn(isOpened, null))) {
       const message = "page: the cursor cannot be read now, because its key has no majority";
       throw new LatticeError("unavailable", message, { retryAfterMs: patienceMs });
     }
-    return plain && textOf(plain);
+    return plain;
+  }
+
+  /** Like `open` for an encrypted cursor, for code that cannot wait. */
+  openNow(cursor: string): string | undefined | typeof notYet {
+    const plain = this.#opened(cursor);
+    if (plain !== undefined) return plain;
+    const id = hash53(cursor);
+    const hasEnded = this.#foreign.get(id);
+    if (hasEnded !== undefined) return hasEnded ? undefined : notYet;
+    if (this.#foreign.size >= foreignMax) this.#foreign.clear();
+    this.#foreign.set(id, false);
+    void this.open(cursor).then(
+      (found) => (found === undefined ? this.#foreign.set(id, true) : this.#foreign.delete(id)),
+      () => this.#foreign.delete(id),
+    );
+    return notYet;
+  }
+
+  #opened(cursor: string): string | undefined {
+    const bytes = Buffer.from(cursor.slice(sealedMark.length), "base64url");
+    for (const cipher of this.#ciphers.values()) {
+      const plain = cipher.decrypt(bytes);
+      if (plain !== undefined) return textOf(plain);
+    }
+    return undefined;
   }
 
   /** Gets a first secret from the store or from a peer, or else uses its own. */
