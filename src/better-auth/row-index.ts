@@ -1,4 +1,4 @@
-/** The index of the rows. It must not throw, since one key that is left out would fail every search. */
+/** The index of the rows. It must not throw, since that would refuse the row. */
 import { creationOf, marksOf } from "./marks.ts";
 import { emailMark, idMark, profileOf } from "./profile.ts";
 import type { Row, Table } from "./rows.ts";

@@ -30,6 +30,10 @@ function settings(options: readonly VerbOption[]): readonly VerbOption[] {
 }
 
 const keyPrefix: VerbOption = { flags: "--prefix <text>", says: "only keys that start with this" };
+const partialSearch: VerbOption = {
+  flags: "--partial",
+  says: "leave out what cannot be searched, instead of failing",
+};
 const countOnly: VerbOption = { flags: "--dry-run", says: "count the keys, and change nothing" };
 const keyRate: VerbOption = { flags: "--rate <keys>", says: "maximum number of keys per second" };
 const conditionsHelp = `CONDITIONS is a JSON object with a value or a range for each name, such as '{"customer":"ann","amount":{"gte":100}}'. A condition can also be {"in":["ann","bob"]}, {"notIn":["ann","bob"]}, {"ne":"ann"}, {"contains":"shop"} for a part of a text in any case, {"all":["a","b"]} for an array, or {"words":"red sho"} for indexed words.`;
@@ -136,7 +140,11 @@ export const verbs: readonly Verb[] = [
     usage: "keys <function> [prefix]",
     group: "Use",
     summary: "List a function's keys that have state",
-    options: [anyNode, { flags: "--limit <count>", says: "maximum number of keys (default: all)" }],
+    options: [
+      anyNode,
+      { flags: "--limit <count>", says: "maximum number of keys (default: all)" },
+      partialSearch,
+    ],
     examples: [["keys cart al", 'keys that start with "al"']],
     load: () => import("./verbs/keys.ts"),
   },
@@ -155,6 +163,7 @@ export const verbs: readonly Verb[] = [
       { flags: "--count", says: "also print the number of all matches, on standard error" },
       { flags: "--query <name>", says: "print this query's result for each match" },
       queryInput,
+      partialSearch,
       { flags: "--csv", says: "print CSV for a spreadsheet" },
     ],
     examples: [
@@ -182,6 +191,7 @@ export const verbs: readonly Verb[] = [
       keyPrefix,
       { flags: "--by <name>", says: "indexed value to group by" },
       { flags: "--sum <name>", says: "indexed number to add up" },
+      partialSearch,
       { flags: "--csv", says: "print CSV for a spreadsheet" },
     ],
     examples: [["total order --by customer --sum amount", "what each customer has spent"]],

@@ -7,7 +7,8 @@ import { holderOperation } from "../model/readings.ts";
 export function holdersOf<F>(call: HandleCallee["call"]): Holders<F> {
   return {
     async holderOf(functionName, name, value, given = {}) {
-      const { prefix = "" } = given;
+      // The node refuses a prefix that is `undefined`.
+      const { prefix } = { prefix: "", ...given };
       const options = searchOptionsOf(given);
       const input = { name, value, prefix };
       const key = await call({

@@ -9,7 +9,7 @@ import { holdersOf } from "./holders.ts";
 import { invalid, isRecord } from "../definition/checks/options.ts";
 import type { KeyResult } from "../definition/pages.ts";
 import type {
-  LeftOut,
+  Omissions,
   Page,
   Searcher,
   SearchInput,
@@ -28,11 +28,6 @@ interface Search {
   readonly functionName: string;
   readonly input: SearchInput;
   readonly options: CallOptions;
-}
-
-/** Where a search that is being read notes the keys that it leaves out. */
-interface Told {
-  leftOut?: LeftOut | undefined;
 }
 
 /** @param bound returns the `call` for all the requests of one loop or one `queryMany` */
@@ -57,35 +52,37 @@ export function searcherOf<F, I extends boolean = false>(
       { watch: live(search) },
     );
 
-  const all = (search: Search, told: Told = {}): AsyncIterable<unknown> => ({
-    async *[Symbol.asyncIterator]() {
-      const ask = asker();
-      let rest: Search | undefined = search;
-      told.leftOut = undefined;
-      for (let next: Promise<unknown> | undefined = ask(search); rest !== undefined;) {
-        const page = (await next) as SearchPage<unknown>;
-        told.leftOut ??= page.leftOut;
-        rest = behind(rest, page);
-        // The nodes work on the next page while this one is read; a reader who leaves never awaits it.
-        next = rest && ask(rest);
-        next?.catch(() => undefined);
-        for (const item of page.items) yield item;
-      }
-    },
-  });
+  const all = (search: Search, told: Omissions = {}) =>
+    Object.assign(told, {
+      async *[Symbol.asyncIterator]() {
+        const ask = asker();
+        let rest: Search | undefined = search;
+        told.leftOut = told.missing = undefined;
+        for (let next: Promise<unknown> | undefined = ask(search); rest !== undefined;) {
+          const page = (await next) as SearchPage<unknown>;
+          noteOmissions(told, page);
+          rest = behind(rest, page);
+          // The nodes work on the next page while this one is read; a reader who leaves never awaits it.
+          next = rest && ask(rest);
+          next?.catch(() => undefined);
+          for (const item of page.items) yield item;
+        }
+      },
+    });
 
   // This chains the promises of the calls, because those of a handler cannot crash its node if
   // they fail unawaited, whereas that of an `async` function could.
-  const collected = (search: Search, told: Told): Promise<unknown[]> => {
+  const collected = (search: Search, told: Omissions): Promise<unknown[]> => {
     const ask = asker();
     const items: unknown[] = [];
-    const readOn = (part: Search, leftOutBefore?: LeftOut): Promise<unknown[]> =>
+    const own: Omissions = {};
+    const readOn = (part: Search): Promise<unknown[]> =>
       ask(part).then((answer) => {
         const page = answer as SearchPage<unknown>;
-        const [rest, leftOut] = [behind(part, page), leftOutBefore ?? page.leftOut];
+        const rest = behind(part, page);
         items.push(...page.items);
-        told.leftOut = leftOut;
-        return rest ? readOn(rest, leftOut) : withLeftOut(items, leftOut);
+        Object.assign(told, noteOmissions(own, page));
+        return rest ? readOn(rest) : withOmissions(items, own);
       });
     return readOn(search);
   };
@@ -95,22 +92,21 @@ export function searcherOf<F, I extends boolean = false>(
     keys: (name: string, options?: Options) => all(searchOf("keys", name, {}, options)),
     find(name: string, where: unknown, options?: Options) {
       const search = searchOf("find", name, where, options);
-      const pages = live({ ...search, input: { ...search.input, takesPage: true } });
       const page = (read: unknown = {}) => pending(reading(search, "page", read));
       const one = withOptions(search, {
         ...search.input.options,
         limit: options?.limit === 0 ? 0 : 1,
       });
-      const matches = {
-        leftOut: undefined,
+      const matches: Omissions & Record<string, unknown> = {
         first: (): Promise<unknown> => collected(one, matches).then(([match]) => match),
         toArray: (): Promise<unknown> => collected(search, matches),
         page,
-        watch: () => listsOf(pages()),
+        watch: () => listsOf(live(search)()),
       };
-      return Object.assign(matches, all(search, matches));
+      return all(search, matches);
     },
-    total(name: string, { where, ...options }: Options & { readonly where?: unknown } = {}) {
+    total(name: string, given?: Options) {
+      const { where, ...options } = { where: {}, ...given };
       return pending(searchOf("total", name, where, options));
     },
     queryMany(
@@ -140,9 +136,19 @@ function withOptions(search: Search, options: SearchInput["options"]): Search {
   return { ...search, input: { ...search.input, options } };
 }
 
-/** The property is not enumerable, so the list remains a plain value. */
-function withLeftOut(list: unknown[], leftOut: LeftOut | undefined): unknown[] {
-  return Object.defineProperty(list, "leftOut", { value: leftOut });
+/** Adds what a page leaves out to what the earlier pages of its search have, and returns the sum. */
+export function noteOmissions(sum: Omissions, { leftOut, missing }: Omissions): Omissions {
+  sum.leftOut ??= leftOut;
+  sum.missing = missing ? [...new Set([...(sum.missing ?? []), ...missing])] : sum.missing;
+  return sum;
+}
+
+/** The properties are not enumerable, so the list remains a plain value. */
+function withOmissions(list: unknown[], { leftOut, missing }: Omissions): unknown[] {
+  return Object.defineProperties(list, {
+    leftOut: { value: leftOut },
+    missing: { value: missing },
+  });
 }
 
 /** Returns the options that continue a search behind its last item, which is a key or a match. */
@@ -183,7 +189,7 @@ function reading(search: Search, type: SearchInput["type"], read: unknown): Sear
 }
 
 /**
- * Turns the pages of a watched `find` into lists with a `leftOut` property. A generator would not
+ * Turns the pages of a watched `find` into lists with their `Omissions`. A generator would not
  * do, because it cannot be ended while it waits.
  */
 function listsOf(results: Watch<unknown>): Watch<unknown> {
@@ -195,8 +201,8 @@ function listsOf(results: Watch<unknown>): Watch<unknown> {
         async next() {
           const result = await iterator.next();
           if (result.done === true || Array.isArray(result.value)) return result;
-          const { items, leftOut } = result.value as SearchPage<unknown>;
-          return { done: false, value: withLeftOut([...items], leftOut) };
+          const page = result.value as SearchPage<unknown>;
+          return { done: false, value: withOmissions([...page.items], page) };
         },
         return: () => iterator.return!(),
         [Symbol.asyncIterator]: () => lists,
@@ -218,34 +224,33 @@ export function lazily<T>(make: () => Promise<T>): Pick<Promise<T>, "then" | "ca
 }
 
 /**
- * Refuses conditions that are `undefined`, or left empty by it. They would be dropped on the way to
- * the node, so a missing user name would match every user's keys. A bound may be `undefined` beside
- * a defined part, and a literal `{}` matches everything.
+ * Refuses conditions and prefixes that are `undefined`, or left empty by it. They would be dropped on
+ * the way to the node, so a missing user name would match every user's keys. A bound may be `undefined`
+ * beside a defined part, and a literal `{}` matches everything.
  */
-function checkDefined(type: string, where: Readonly<Record<string, unknown>>): void {
-  const refusal = (name: string): LatticeError =>
-    invalid(type, `${name} is undefined: leave it out, or say null for keys without a value`);
-  for (const [name, wanted] of Object.entries(where)) {
-    if (wanted === undefined) throw refusal(name);
+function checkDefined(type: string, where: unknown, options: { readonly prefix?: unknown }): void {
+  const refuse = (name: string): never => {
+    throw invalid(type, `${name} is undefined: to match every key, give no such condition`);
+  };
+  if ("prefix" in options && options.prefix === undefined) refuse("prefix");
+  if (where === undefined) refuse("where");
+  for (const [name, wanted] of isRecord(where) ? Object.entries(where) : []) {
+    if (wanted === undefined) refuse(name);
     if (!isRecord(wanted)) continue;
-    const parts = Object.keys(wanted);
-    const blanks = parts.filter((part) => wanted[part] === undefined);
-    const blank = blanks.find((part) => /^(in|notIn|ne|all|contains)$/.test(part));
-    if (blank !== undefined) throw refusal(`${name}.${blank}`);
-    if (blanks.length > 0 && blanks.length === parts.length) {
-      const what = `${name}.${blanks[0]} is undefined, and leaves the condition empty`;
-      throw invalid(type, `${what}: to match every key, leave ${name} out`);
-    }
+    const isEmpty = Object.values(wanted).every((part) => part === undefined);
+    for (const part in wanted)
+      if (wanted[part] === undefined && (isEmpty || !/^[gl]te?$/.test(part)))
+        refuse(`${name}.${part}`);
   }
 }
 
 function searchOf(
   type: SearchInput["type"],
   functionName: string,
-  where: unknown = {},
+  where: unknown,
   { timeoutMs, signal, ...options }: Options = {},
 ): Search {
-  if (isRecord(where)) checkDefined(type, where);
+  checkDefined(type, where, options);
   const input = checkValue({ type, where, options }, type) as unknown as SearchInput;
   return { functionName, input, options: searchOptionsOf({ timeoutMs, signal }) };
 }

@@ -12,7 +12,16 @@ export type Choices = Readonly<
   >
 >;
 type OfSearch =
-  "where" | "order" | "direction" | "offset" | "query" | "input" | "keys" | "by" | "sum";
+  | "where"
+  | "partial"
+  | "order"
+  | "direction"
+  | "offset"
+  | "query"
+  | "input"
+  | "keys"
+  | "by"
+  | "sum";
 type OfWork = "kind" | "name" | "status" | "age" | "id";
 
 export function usePlace(): { readonly page: string; readonly choices: Choices } {

@@ -29,7 +29,7 @@ export interface PageOptions<K = never> {
 export interface KeyResult<R> {
   readonly key: string;
   readonly result: R;
-  /** In a page, the names of the key's values that the index cannot hold, if there are any. */
+  /** In a page, the names of the key's values that the index does not hold whole, if there are any. */
   readonly unindexed?: readonly string[];
 }
 

@@ -9,7 +9,7 @@ import type { Words } from "./words.ts";
 import type { IfUntyped } from "./untyped.ts";
 import type { ReadFrom } from "../model/acks.ts";
 
-/** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
+/** A value stored in an index; `null` means no value. Of a string, it holds 1,024 characters. */
 export type IndexValue = string | number | boolean | null;
 
 /** What a function of an index may return. An array can have up to 10,000 elements. */
@@ -39,19 +39,23 @@ export type IndexedValues<F> = F extends { readonly index: infer I }
 /**
  * A condition that matches values within bounds, or strings with a prefix. Strings are ordered by
  * their UTF-8 bytes. An `undefined` bound is ignored, but refused if the condition has nothing else.
+ * An `undefined` prefix is always refused.
  */
 export interface Range<V> {
   readonly gt?: V | undefined;
   readonly gte?: V | undefined;
   readonly lt?: V | undefined;
   readonly lte?: V | undefined;
-  readonly prefix?: (V extends string ? string : never) | undefined;
+  readonly prefix?: V extends string ? string : never;
 }
 
 /** The values under which an indexed value `V` is found. An empty array counts as `null`. */
 type ElementOf<V> = V extends readonly (infer E)[] ? E | null : V;
 
-/** A condition on a value. An array meets it if one of its elements meets every part but `all`. */
+/**
+ * A condition on a value. An array meets it if `ne` and `notIn` exclude none of its elements, and one
+ * element meets every other part but `all`.
+ */
 export interface Condition<V> extends Range<Extract<V, string | number>> {
   /** Matches any of these values. An empty list matches nothing. */
   readonly in?: readonly V[];
@@ -94,13 +98,13 @@ export interface Match<V> {
   readonly key: string;
   readonly values: V;
   /**
-   * The names of the values that the index cannot hold; absent if there are none. In `values`, such
-   * a string is cut to 1,024 characters, and anything else, such as `NaN`, is `null`.
+   * The names of the values that `values` does not show whole; absent if there are none. A long string
+   * is cut to 1,024 characters, and the value of an entry that fails for this key is `null`.
    */
   readonly unindexed?: readonly string[];
 }
 
-/** The keys that may belong in the result of a search, but are left out of it. */
+/** The keys that may belong in the result of a search, but cannot be searched. */
 export interface LeftOut {
   readonly count: number;
   /** The first five of the keys. It is empty in the searches of functions, which pass results on. */
@@ -110,20 +114,34 @@ export interface LeftOut {
 export interface LeftOutKey {
   readonly key: string;
   /**
-   * - `migrate`, `index`: that code throws for the key.
-   * - `quarantine`: that code is quarantined.
+   * - `migrate`: that code throws for the key.
+   * - `index`: the search needs an entry of the index that throws, or returns what cannot be indexed.
+   * - `quarantine`: `migrate` or the index is quarantined.
    * - `import`: an import, restore or rewind of the key is unfinished.
-   * - `value`: the search needs a value that the index cannot hold.
-   * - `type`: a sum or a range needs a number, and the value is not one.
+   * - `type`: a value would match if it had the type of the condition, or a sum needs a number.
    */
-  readonly reason: "migrate" | "index" | "quarantine" | "import" | "value" | "type";
-  /** The name of the indexed value, if the reason is `value` or `type`. */
+  readonly reason: "migrate" | "index" | "quarantine" | "import" | "type";
+  /** The name of the indexed value, if the reason is `index` or `type`. */
   readonly name?: string;
 }
 
+/** What a `partial` search has left out. Each property is `undefined` if there is nothing to tell. */
+export interface Omissions {
+  /** The keys that may belong in the result, but cannot be searched. */
+  leftOut?: LeftOut | undefined;
+  /** The partitions that did not answer. */
+  missing?: readonly number[] | undefined;
+}
+
 export interface SearchOptions {
-  /** Includes only keys that start with this prefix. @default "" */
-  readonly prefix?: string | undefined;
+  /** Includes only keys that start with this prefix. `undefined` is refused. @default "" */
+  readonly prefix?: string;
+  /**
+   * Instead of failing, leaves out the keys that cannot be searched, and the partitions that do not
+   * answer in two seconds. The result tells of them in `leftOut` and `missing`.
+   * @default false
+   */
+  readonly partial?: boolean | undefined;
   /** How many milliseconds to wait for each page of results. @default 30,000 */
   readonly timeoutMs?: number | undefined;
   /** Aborting this signal ends the search with `cancelled`. */
@@ -154,14 +172,12 @@ export interface FindOptions<V> extends SearchOptions {
 }
 
 export interface TotalOptions<V, By> extends SearchOptions {
-  /** Counts only keys that meet these conditions. @default all keys */
-  readonly where?: Where<V> | undefined;
+  /** Counts only keys that meet these conditions. `undefined` is refused. @default all keys */
+  readonly where?: Where<V>;
   /** The name of the indexed value to group by. @default no groups */
   readonly by?: By | undefined;
   /** The name of the numeric indexed value to sum. @default none: sums are 0 */
   readonly sum?: { [N in keyof V]: V[N] extends number | null ? N : never }[keyof V] | undefined;
-  /** Leaves out partitions that do not answer in two seconds, instead of failing. @default false */
-  readonly partial?: boolean | undefined;
 }
 
 /**
@@ -196,33 +212,31 @@ export interface Total<G> {
    * deploy.
    */
   readonly versions: readonly number[];
-  /** The keys that could not be counted or added up. Absent if there are none. */
+  /** The keys that could not be counted or added up, which only `partial` allows. */
   readonly leftOut?: LeftOut;
 }
 
 /** The ways to read the matches of a search without a loop. Each call searches anew. */
 export interface Collectable<V> {
-  /**
-   * Reads only the first match, or resolves with `undefined` if there is none. Afterwards, the
-   * search's `leftOut` tells of keys that could not be searched. Fails as a loop does.
-   */
+  /** Reads only the first match, or resolves with `undefined` if there is none. Fails as a loop does. */
   first(): Promise<Match<V> | undefined>;
   /**
-   * Reads all matches, or as many as `limit` allows. If some keys could not be searched, the array
-   * has a `leftOut`, which is not sent along if a function returns the array. Fails as a loop does.
+   * Reads all matches, or as many as `limit` allows. Fails as a loop does. The array's `Omissions` are
+   * not sent along if a function returns it.
    */
-  toArray(): Promise<Match<V>[] & { readonly leftOut?: LeftOut }>;
+  toArray(): Promise<Match<V>[] & Readonly<Omissions>>;
 }
 
-/** The lazy result of `find`. No request is sent until it is read or watched. */
-export interface Matches<V> extends AsyncIterable<Match<V>>, Collectable<V> {
-  /** The keys that the latest loop, `first` or `toArray` had to leave out, if any. */
-  readonly leftOut?: LeftOut | undefined;
+/**
+ * The lazy result of `find`. No request is sent until it is read or watched. Its `Omissions` are those
+ * of the latest loop, `first` or `toArray`.
+ */
+export interface Matches<V> extends AsyncIterable<Match<V>>, Collectable<V>, Readonly<Omissions> {
   /**
    * Yields the list of all matches, at most 10,000, and a new list whenever they change. Each list
-   * has a `leftOut` of its own.
+   * has `Omissions` of its own.
    */
-  watch(): Watch<readonly Match<V>[] & { readonly leftOut?: LeftOut }>;
+  watch(): Watch<readonly Match<V>[] & Readonly<Omissions>>;
 }
 
 export interface Page<T> {
@@ -231,8 +245,10 @@ export interface Page<T> {
   readonly cursor?: string;
   /** The number of all matches, if `count` was set. */
   readonly count?: number;
-  /** The keys that are left out of the whole search. Absent if there are none. */
+  /** The keys that are left out of the whole search, which only `partial` allows. */
   readonly leftOut?: LeftOut;
+  /** The partitions that did not answer, which only `partial` allows. */
+  readonly missing?: readonly number[];
 }
 
 /** The lazy result of `page`. No request is sent until it is awaited or watched. */
@@ -298,12 +314,16 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
   /**
    * Lists the keys that have state, in the order of their UTF-8 bytes. A key that exists throughout
    * is listed exactly once, even if nodes fail. Fails with `unavailable` if a partition does not
-   * answer in time.
+   * answer in time, unless `partial` is set. After a loop, `missing` then lists such partitions.
    */
-  keys(name: keyof F & string, options?: KeysOptions): AsyncIterable<string>;
+  keys(
+    name: keyof F & string,
+    options?: KeysOptions,
+  ): AsyncIterable<string> & Readonly<Pick<Omissions, "missing">>;
   /**
    * Finds the keys whose indexed values meet all conditions. Fails with `invalid_argument` for an
-   * invalid condition, and `unavailable` if a partition does not answer in time.
+   * invalid condition, or one of the wrong type. Unless `partial` is set, it also fails if a key that
+   * may match cannot be searched, and with `unavailable` if a partition does not answer in time.
    * @example
    * ```ts
    * import { crdt, defineFunction } from "latticework";
@@ -324,7 +344,7 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
   ): Matches<IndexedValues<F[N]>> & Paged<IndexedValues<F[N]>, QueriesOf<F[N]>, I>;
   /**
    * Counts keys and adds up an indexed value: `total("order", { by: "product", sum: "amount" })`.
-   * Fails with `unavailable` if a partition does not answer in time, unless `partial` is set.
+   * Fails as `find` does.
    */
   total<N extends keyof F & string, By extends keyof IndexedValues<F[N]> = never>(
     name: N,
@@ -381,8 +401,6 @@ export interface SearchInput {
   readonly type: "keys" | "find" | "total" | "page" | "queryMany";
   readonly where: unknown;
   readonly options: { readonly limit?: number | undefined; readonly after?: unknown };
-  /** Whether a watched `find` may yield a `SearchPage` in place of a list, to tell of `leftOut`. */
-  readonly takesPage?: boolean;
   /** The options of `page`, or the `keys`, `query` and `input` of `queryMany`. */
   readonly read?: unknown;
 }
@@ -393,6 +411,7 @@ export interface SearchPage<T> {
   readonly hasMore: boolean;
   /** The keys that are left out of the whole search, not only of this page. */
   readonly leftOut?: LeftOut;
+  readonly missing?: readonly number[];
 }
 
 /** The searches of `latticework/http`, which cannot be watched. */

@@ -36,7 +36,7 @@ export interface ContextHolders {
 
 export interface HolderOptions {
   /** Ignores a holder whose key does not begin with this. @default "" */
-  readonly prefix?: string | undefined;
+  readonly prefix?: string;
   /** How long to wait for the answer, in milliseconds. @default 30,000 */
   readonly timeoutMs?: number | undefined;
   /** Cancels the lookup. */

@@ -9,9 +9,9 @@ export type Words = readonly string[] & { readonly "~words": true };
  * must occur, and the last may be unfinished. Case, accents and punctuation do not matter. There is
  * no ranking or stemming.
  *
- * The words are not in a match's `values`, and a search cannot sort or group by them. A key with
- * over 524,288 characters or 50,000 words is reported in `leftOut`. In scripts without
- * spaces, each character counts as a word.
+ * The words are not in a match's `values`, and a search cannot sort or group by them. A write that gives a
+ * key over 524,288 characters or 50,000 words fails with `too_large`. In scripts without spaces, each
+ * character counts as a word.
  * @throws LatticeError `invalid_argument` for anything but a function
  * @example
  * ```ts

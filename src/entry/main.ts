@@ -155,6 +155,7 @@ export type {
   KeysOptions,
   LeftOut,
   LeftOutKey,
+  Omissions,
   Match,
   Matches,
   NestedSearchOptions,

@@ -4,7 +4,6 @@
  * WebSocket.
  */
 import type { HttpAnswer, HttpHandler, HttpRequest } from "../transport/http.ts";
-import { migrationHeader } from "../views/left-out-text.ts";
 import { degradedHeader } from "./json.ts";
 
 /** How many seconds a browser may cache the answer to a CORS preflight. */
@@ -39,7 +38,7 @@ async function answerPage(
   }
   const { status, headers, body } = await answer(request);
   const exposed = {
-    "access-control-expose-headers": `retry-after, ${degradedHeader}, ${migrationHeader}`,
+    "access-control-expose-headers": `retry-after, ${degradedHeader}`,
   };
   return { status, headers: Object.assign({}, headers, allowed, exposed), body };
 }

@@ -40,6 +40,8 @@ const leftOut = {
   }),
   description: "The keys that may belong in the result, but are left out of it",
 };
+const missing = { ...listOf(integer), description: "The partitions that did not answer" };
+const partial = { ...flag, description: "Leave out what cannot be searched, instead of failing" };
 const timeout = { $ref: "#/components/parameters/timeout" };
 
 /** The parameters that a `GET` request gives as JSON text. */
@@ -84,8 +86,17 @@ export function searchPaths(registered: RegisteredFunction, problem: Json): Json
     },
   });
   const keys = {
-    ...operation("keys", "A page of keys", objectOf({ keys: listOf(text), hasMore: flag })),
-    parameters: parametersOf({ prefix, after: { ...text, description: "The last key" }, limit }),
+    ...operation(
+      "keys",
+      "A page of keys",
+      objectOf({ keys: listOf(text), hasMore: flag }, { missing }),
+    ),
+    parameters: parametersOf({
+      prefix,
+      after: { ...text, description: "The last key" },
+      limit,
+      partial,
+    }),
   };
   const paths: Record<string, Json> = { [`/fn/${name}`]: { get: keys } };
   const read = queries.length > 0 ? { query: { ...text, enum: queries }, input: {} } : undefined;
@@ -123,7 +134,7 @@ function indexSearches(index: AnyIndex, read: Search["options"] = {}): Search[] 
   const where = each(names, (one) => (plain.includes(one) ? { anyOf: [scalar, range] } : byWords));
   const values = each(plain, () => ({ anyOf: [scalar, listOf(scalar)] }));
   const unindexed = listOf(text);
-  const ordered = { where, order: indexed, descending: flag, prefix };
+  const ordered = { where, order: indexed, descending: flag, prefix, partial };
   const match = objectOf({ key: text, values }, { unindexed });
   const item = objectOf({ key: text }, { values, unindexed, result: {} });
   const sums = { count: integer, sum: number };
@@ -133,14 +144,14 @@ function indexSearches(index: AnyIndex, read: Search["options"] = {}): Search[] 
       id: "find",
       summary: "A page of the keys that meet all conditions",
       options: { ...ordered, after, limit, offset },
-      result: objectOf({ matches: listOf(match) }, { next: text, leftOut }),
+      result: objectOf({ matches: listOf(match) }, { next: text, leftOut, missing }),
     },
     {
       id: "total",
       summary: "Their number and a sum, also by groups",
-      options: { where, by: indexed, sum: indexed, prefix, partial: flag },
+      options: { where, by: indexed, sum: indexed, prefix, partial },
       result: objectOf(
-        { ...sums, groups, at: integer, missing: listOf(integer), versions: listOf(integer) },
+        { ...sums, groups, at: integer, missing, versions: listOf(integer) },
         { leftOut },
       ),
     },
@@ -148,7 +159,7 @@ function indexSearches(index: AnyIndex, read: Search["options"] = {}): Search[] 
       id: "page",
       summary: "A page of matches with their count, or with a query's result for each",
       options: { ...ordered, limit, offset, cursor, count: flag, ...read },
-      result: objectOf({ items: listOf(item) }, { cursor: text, count: integer, leftOut }),
+      result: objectOf({ items: listOf(item) }, { cursor: text, count: integer, leftOut, missing }),
     },
   ];
 }
@@ -202,10 +213,7 @@ export function rowPaths(registered: RegisteredFunction, problem: Json): Json {
   const bounds = { gt: rowKey, gte: rowKey, lt: rowKey, lte: rowKey, prefix: rowKey };
   const last = { ...text, description: "The last row key of the previous page, as JSON text" };
   const row = { ...listOf({}), minItems: 2, maxItems: 2, description: "A row's key and value" };
-  const schema = objectOf(
-    { rows: listOf(row), hasMore: flag, offset: integer, size: integer },
-    { warning: text },
-  );
+  const schema = objectOf({ rows: listOf(row), hasMore: flag, offset: integer, size: integer });
   const paths: Record<string, Json> = {};
   for (const table of tableNamesOf(registered)) {
     const get = {

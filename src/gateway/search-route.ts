@@ -4,11 +4,11 @@
  *   GET /fn/{function}?prefix=&after=&limit=
  *   GET /fn/{function}:find?where=&order=&descending=&prefix=&limit=&offset=&after=
  *   GET /fn/{function}:page?where=&order=&descending=&prefix=&limit=&offset=&cursor=&count=&query=&input=
- *   GET /fn/{function}:total?where=&by=&sum=&partial=&prefix=
+ *   GET /fn/{function}:total?where=&by=&sum=&prefix=
  *   GET /fn/{function}:queryMany?keys=&query=&input=
  *   GET /fn/{function}:holderOf?name=&value=&prefix=
  *
- * All but the first also take their parameters as a JSON body, by `POST`.
+ * The first four also take `partial`. All but the first also take their parameters as a JSON body, by `POST`.
  */
 import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
 import { checkKnownNames } from "../definition/checks/known-names.ts";
@@ -114,8 +114,8 @@ function checkSearch(
 }
 
 async function listKeys(search: Search, given: Parameters): Promise<KeysView> {
-  const { items, hasMore } = await search<SearchPage<string>>({ limit: limitDefault, ...given });
-  return { keys: items, hasMore };
+  const { items, ...rest } = await search<SearchPage<string>>({ limit: limitDefault, ...given });
+  return { keys: items, ...rest };
 }
 
 /** Answers for as many keys as fit into a page, so that a small request cannot fill the memory. */
@@ -135,9 +135,9 @@ async function find(
   // A caller repeats its first request with `after`, and that position is already past the offset.
   const start = after === "" ? offset !== undefined && { offset } : { after: rowOf(after) };
   const options = { limit: limitDefault, ...given, ...start };
-  const { items: matches, hasMore, leftOut } = await search<SearchPage<Row>>(options);
+  const { items: matches, hasMore, ...omissions } = await search<SearchPage<Row>>(options);
   const last = matches.at(-1);
-  const page = { matches, ...(leftOut && { leftOut }) };
+  const page = { matches, ...omissions };
   return hasMore && last ? { ...page, next: cursorOf(last, given["order"]) } : page;
 }
 

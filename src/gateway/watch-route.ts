@@ -13,15 +13,12 @@ import type { Reply } from "../definition/calling/reply.ts";
 import type { Watch } from "../definition/calling/watch.ts";
 import { checkOption } from "../definition/checks/options.ts";
 import { LatticeError } from "../model/error.ts";
-import { entityName } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { SharedWatches } from "../features/watch/shared-watches.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
-import { reportOf } from "../node/reports/reports.ts";
 import type { Platform } from "../platform/platform.ts";
 import { checkStateReader } from "../runtime/clients/state-access.ts";
 import type { HttpAnswer } from "../transport/http.ts";
-import { migrationHeader } from "../views/left-out-text.ts";
 import { credentialsOf, demand, endWithLogin, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf, numberOr } from "./call-headers.ts";
 import { eventOf, EventStream, refusedId, streamHeaders, takeLastEventId } from "./event-stream.ts";
@@ -96,8 +93,7 @@ export class WatchRoute {
       options: { signal: late.signal, readFrom },
     });
     try {
-      for await (const state of states)
-        return await stateAnswer(node, request, state as Reply<unknown>);
+      for await (const state of states) return replyAnswer(state as Reply<unknown>);
     } catch (error) {
       if (!late.signal.aborted) throw error;
       throw new LatticeError("deadline_exceeded", "no node returned the key's state in time");
@@ -106,20 +102,6 @@ export class WatchRoute {
     }
     throw new LatticeError("unavailable", "this node is leaving");
   }
-}
-
-/** Answers with a state, and marks it if the key's primary says that `migrate` fails for it. */
-async function stateAnswer(
-  node: LatticeNode,
-  { path: [functionName = "", key = ""] }: AdmittedRequest,
-  state: Reply<unknown>,
-): Promise<HttpAnswer> {
-  const answer = replyAnswer(state);
-  if (state.degraded || !node.registry.find(functionName).code.migrates) return answer;
-  const { primary } = node.where(functionName, key);
-  const name = entityName(functionName, key);
-  if (!(await reportOf(node.parts, primary, "migrationFailure", [name]))) return answer;
-  return { ...answer, headers: { ...answer.headers, [migrationHeader]: "failed" } };
 }
 
 /**

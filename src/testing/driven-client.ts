@@ -92,13 +92,24 @@ export function drivenSearcher<F, I extends boolean = false>(
 ): Searcher<F, I> {
   return {
     holderOf: (...lookup) => driver.time.settled(inner().holderOf(...lookup)),
-    keys: (name, options) => drivenIterable(driver, inner().keys(name, options)),
+    keys: (name, options) => {
+      const keys = inner().keys(name, options);
+      return {
+        ...drivenIterable(driver, keys),
+        get missing() {
+          return keys.missing;
+        },
+      };
+    },
     find: (name, where, options) => {
       const matches = inner().find(name, where, options);
       return {
         ...drivenIterable(driver, matches),
         get leftOut() {
           return matches.leftOut;
+        },
+        get missing() {
+          return matches.missing;
         },
         first: () => driver.time.settled(matches.first()),
         toArray: () => driver.time.settled(matches.toArray()),

@@ -288,7 +288,7 @@ export interface Finding extends Remark {
 }
 
 /** One page of a function's keys, as returned by `/fn/{function}`. */
-export interface KeysView {
+export interface KeysView extends Pick<OmissionsView, "missing"> {
   readonly keys: readonly string[];
   readonly hasMore: boolean;
 }
@@ -296,19 +296,17 @@ export interface KeysView {
 export type IndexedValue = string | number | boolean | null;
 
 /** One page of search results, as returned by `/fn/{function}:find`. */
-export interface MatchesView {
+export interface MatchesView extends OmissionsView {
   readonly matches: readonly MatchView[];
   /** The cursor to pass as `after` for the next page. Absent on the last page. */
   readonly next?: string;
-  readonly leftOut?: LeftOutView;
 }
 
 /** A page of a query's results, as returned by `/fn/{function}:page?query=`. */
-export interface ResultsView {
+export interface ResultsView extends OmissionsView {
   readonly items: readonly KeyResultView[];
   /** Where the next page begins. Absent on the last page. */
   readonly cursor?: string;
-  readonly leftOut?: LeftOutView;
 }
 
 export interface KeyResultView {
@@ -325,19 +323,17 @@ export interface RowsView {
   readonly offset: number;
   /** The number of rows in the whole table. */
   readonly size: number;
-  /** Set if a bound has another type than the row keys. */
-  readonly warning?: string;
 }
 
 export interface MatchView {
   readonly key: string;
   readonly values: Readonly<Record<string, IndexedValue | readonly IndexedValue[]>>;
-  /** The names of the values that are cut short or `null`, because the index cannot hold them. */
+  /** The names of the values that are cut short or `null`, because the index does not hold them whole. */
   readonly unindexed?: readonly string[];
 }
 
 /** The count and sum over a search's matches, as returned by `/fn/{function}:total`. */
-export interface TotalView {
+export interface TotalView extends OmissionsView {
   readonly count: number;
   readonly sum: number;
   readonly groups: readonly {
@@ -345,7 +341,13 @@ export interface TotalView {
     readonly count: number;
     readonly sum: number;
   }[];
-  readonly leftOut?: LeftOutView;
+}
+
+/** What a partial search has left out. */
+export interface OmissionsView {
+  readonly leftOut?: LeftOutView | undefined;
+  /** The partitions that did not answer. */
+  readonly missing?: readonly number[] | undefined;
 }
 
 /** The keys that a search has left out of its result. */
@@ -353,7 +355,7 @@ export interface LeftOutView {
   readonly count: number;
   readonly examples: readonly {
     readonly key: string;
-    readonly reason: "migrate" | "index" | "quarantine" | "import" | "value" | "type";
+    readonly reason: "migrate" | "index" | "quarantine" | "import" | "type";
     readonly name?: string;
   }[];
 }

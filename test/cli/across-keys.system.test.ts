@@ -90,11 +90,20 @@ test("find and total print CSV in which text stays text, and say what they leave
   assert.deepEqual(lines.slice(1_002), ['"o999","ann",-1', ""]);
   assert.match(found.stderr, /cut short.* customer of long/);
   const total = await run("total", "order", "--by", "customer", "--sum", "amount", "--csv");
-  assert.equal(total.stdout, `group,count,sum\r\n${cell},1,-1\r\n"ann",1000,-1000\r\n`);
-  assert.match(total.stderr, /1 key left out: long \(customer is too long/);
-  const json = await run("find", "order", '{"customer":"bob"}', "--json");
+  const long = `"${"x".repeat(1_025)}",1,-1`;
+  assert.equal(total.stdout, `group,count,sum\r\n${cell},1,-1\r\n"ann",1000,-1000\r\n${long}\r\n`);
+  await place("odd", 7 as never);
+  for (const verb of ["find", "total"]) {
+    const words = [verb, "order", '{"customer":"7"}'];
+    const refused = await run(...words);
+    assert.deepEqual([refused.how === 0, refused.stdout], [false, ""]);
+    assert.match(refused.stderr, /"odd", customer is indexed with another type/);
+    assert.match((await run(...words, "--partial")).stderr, /1 key left out: odd \(customer has/);
+  }
+  const json = await run("find", "order", '{"customer":"7"}', "--partial", "--json");
   assert.equal(json.stdout, "");
   assert.match(json.stderr, /^{"leftOut":{"count":1,/);
+  assert.equal((await run("keys", "order", "od", "--partial")).stdout, "odd\n");
 });
 
 test("arrays and a query's results are printed as tables, JSON and CSV", async (t) => {

@@ -36,7 +36,7 @@ async function open(auth?: Authenticate) {
     await node.get(name, "good").move("Oslo");
   }
   await node.reload(functionsOf(3));
-  await node.total("order");
+  await node.total("order", { partial: true });
   const get = (path: string, token = "root") =>
     fetch(`${node.address.replace("ws:", "http:")}/${path}`, {
       headers: { authorization: `Bearer ${token}` },
@@ -47,7 +47,7 @@ async function open(auth?: Authenticate) {
     (await json<DoctorView>("admin/doctor", token)).findings
       .filter(({ isGood, what }) => !isGood && what.includes("migrate"))
       .map(({ what }) => what);
-  return { node, get, json, problems, [Symbol.asyncDispose]: () => node.leave() };
+  return { node, json, problems, [Symbol.asyncDispose]: () => node.leave() };
 }
 
 test("failing keys are shown as far as the grants allow, until the code is fixed", async () => {
@@ -58,31 +58,34 @@ test("failing keys are shown as far as the grants allow, until the code is fixed
         ? [{ may: ["observe", "operate", "watch"] }]
         : [{ may: ["observe", "list", "watch"], keys: "ann/" }],
   }));
-  const { node, get, json, problems } = shop;
+  const { node, json, problems } = shop;
   await assert.rejects(node.get("plain", "bob/1").move("Oslo"), /migrate/);
   const inspect = async (token: string) =>
     (await json<InspectionView>("admin/inspect/plain/ann/1", token)).migrationFailure;
   assert.deepEqual(await inspect("root"), { version: 3, message: "sunken city" });
   assert.deepEqual(await inspect("ann"), { version: 3 });
   assert.deepEqual(await problems(), [
-    "searches of order leave out 2 keys, because migrate fails: order/ann/1, order/bob/1",
+    "searches of order fail on 2 keys, because migrate fails: order/ann/1, order/bob/1",
     "migrate fails for at least 2 keys of plain (sunken city): plain/bob/1, plain/ann/1",
   ]);
   assert.deepEqual(await problems("ann"), [
-    "searches of order leave out 2 keys, because migrate fails: order/ann/1, …",
+    "searches of order fail on 2 keys, because migrate fails: order/ann/1, …",
     "migrate fails for at least 2 keys of plain: plain/ann/1, …",
   ]);
   const { healthy, failingKeys } = await json<Overview>("admin/overview");
   assert.deepEqual([healthy, failingKeys?.length], [true, 2]);
-  assert.deepEqual(await json("fn/order:find?prefix=ann/", "ann"), {
+  const { detail } = await json<{ detail: string }>("fn/order:find?prefix=ann/", "ann");
+  assert.match(detail, /1 key of order may match.*"ann\/1", migrate fails/);
+  assert.deepEqual(await json("fn/order:find?prefix=ann/&partial", "ann"), {
     matches: [],
     leftOut: { count: 1, examples: [{ key: "ann/1", reason: "migrate" }] },
   });
-  const header = async (key: string) =>
-    (await get(`fn/plain/${key}`)).headers.get("lattice-migration");
-  assert.deepEqual([await header("ann%2F1"), await header("good")], ["failed", null]);
+  const detailOf = async (key: string) =>
+    (await json<{ detail?: string }>(`fn/plain/${key}`)).detail;
+  assert.match((await detailOf("ann%2F1"))!, /migrate fails for this key: deploy a fix/);
+  assert.equal(await detailOf("good"), undefined);
   await node.reload(functionsOf(4));
-  assert.deepEqual([await problems(), await header("ann%2F1")], [[], null]);
+  assert.deepEqual([await problems(), await detailOf("ann%2F1")], [[], undefined]);
 });
 
 test("the commands warn of a failing key, export it and delete it", async (t) => {

@@ -184,6 +184,7 @@ describe("searches of cold keys", () => {
       },
       code: { registered: registry.find("order"), defersChanges: false, twin: undefined },
       standby: { round: 0, vouchedFor: () => allVouched },
+      checked: { take: () => undefined },
       stored: () => ({}),
       store: () => undefined,
     };

@@ -12,9 +12,10 @@ const fail = (what: string): never => {
   throw new Error(`secret ${what}`);
 };
 
+let isIndexBroken = false;
 const patient = defineFunction({
   state: { name: crdt.register("") },
-  index: { name: ({ name }) => (name.value === "" ? "" : fail("index")) },
+  index: { name: ({ name }) => (name.value !== "" && isIndexBroken ? fail("index") : "") },
   events: { booked: event<string>() },
   tasks: { bill: (task) => task.step("charge", () => fail("task"), { attempts: 1 }) },
   handlers: {
@@ -46,7 +47,12 @@ test("no admin route shows an observer what an operator sees of users", async ()
   const nodes = ["a", "b", "c"].map((id) => cluster.node(id));
   const ask = async (node: (typeof nodes)[0], page: string, principal: object) => {
     const query = page === "stats" ? "keys=10" : "";
-    const request = { http: { method: "GET" }, path: page.split("/"), query, principal };
+    const request = {
+      http: { method: "GET", headers: {} },
+      path: page.split("/"),
+      query,
+      principal,
+    };
     return (await answerAdmin(node, request as unknown as AdmittedRequest)).body;
   };
   const heard = { scraper: "", operator: "" };
@@ -61,6 +67,7 @@ test("no admin route shows an observer what an operator sees of users", async ()
       });
   const handle = nodes[0]!.get<typeof patient>("patient", "secret-key");
   await cluster.settled(handle.book());
+  isIndexBroken = true;
   await cluster.settled(handle.crash("call").catch(() => undefined));
   await cluster.sleep(3_000);
   const stuckTransactions = { count: 1, problem: "stuck (patient/secret-root)", advice: "" };

@@ -23,7 +23,7 @@ export const link = defineFunction({
 });
 
 export const job = defineFunction({
-  state: { progress: crdt.record({ status: "new", changedCount: 0, leftOutCount: 0 }) },
+  state: { progress: crdt.record({ status: "new", changedCount: 0 }) },
   handlers: {
     start(ctx, statement: Statement): void {
       if (ctx.state.progress.get("status") !== "new") return;
@@ -40,7 +40,6 @@ export const job = defineFunction({
 
       const matches = ctx.find(link, { owner: statement.owner }, { limit: 500 });
       const page = await matches.page({ cursor });
-      progress.update({ leftOutCount: page.leftOut?.count ?? 0 });
       const next = page.items.map(({ key }) => key);
       ctx.send(job, ctx.key).run({ statement, keys: next, cursor: page.cursor });
     }),

@@ -11,7 +11,6 @@ import { timeOfFlag } from "../time-flag.ts";
 import { jsonOf, jsonText, textOf } from "../values.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 import { pastOf } from "./past.ts";
-import { warnIfUnmigrated } from "./unmigrated.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const { at } = invocation.options;
@@ -25,12 +24,11 @@ export const run: RunVerb = async (invocation, terminal) => {
       }
     });
   } catch (error) {
-    // A watch of the state fails in this way only if a schema rejects a stored value.
+    // A watch of the state fails in this way only if what is stored does not fit the code.
     if (!(error instanceof LatticeError) || error.code !== "handler_error") throw error;
     return printStored(invocation, terminal, error);
   }
-  const next = (await warnIfUnmigrated(invocation, terminal)) ? "inspect" : "watch";
-  terminal.next([next, `${functionName}/${key}`, ...givenNode(invocation)]);
+  terminal.next(["watch", `${functionName}/${key}`, ...givenNode(invocation)]);
 };
 
 async function printStored(

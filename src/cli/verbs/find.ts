@@ -1,7 +1,7 @@
 /** `latticework find order '{"customer":"ann"}'`: the keys whose indexed values meet the conditions. */
-import { leftOutText, unindexedText } from "../../views/left-out-text.ts";
+import { unindexedText } from "../../views/left-out-text.ts";
 import { flatValue, matchRow } from "../../views/rows.ts";
-import type { KeyResultView, LeftOutView, MatchView, ResultsView } from "../../views/views.ts";
+import type { KeyResultView, MatchView, OmissionsView, ResultsView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { connected } from "../connected.ts";
 import { csvLines, csvOf } from "../csv.ts";
@@ -12,6 +12,7 @@ import { UsageError } from "../usage-error.ts";
 import { inputOf } from "../values.ts";
 import type { RunVerb } from "../verb.ts";
 import { conditionsOf } from "./conditions.ts";
+import { tellOmissions } from "./omissions.ts";
 import { printResults } from "./print-results.ts";
 
 /** The most rows in one printed table. Rows are buffered to work out the column widths. */
@@ -20,28 +21,36 @@ const rowsMax = 1_000;
 export const run: RunVerb = async (invocation, terminal) => {
   const [functionName = "", conditions] = invocation.words;
   const where = conditionsOf(conditions);
-  const { order, descending, prefix, limit, offset, count, query, input, csv } = invocation.options;
+  const { order, descending, limit, offset, count, query, input, csv } = invocation.options;
+  const { prefix = "", partial } = invocation.options;
   const isCsv = csv === true;
   if (isCsv && terminal.isJson) throw new UsageError("choose --csv or --json");
   if (input !== undefined && query === undefined) throw new UsageError("--input needs --query");
-  const options = { order, descending, prefix, limit: numberOf(limit), offset: numberOf(offset) };
+  const options = {
+    order,
+    descending,
+    prefix,
+    partial,
+    limit: numberOf(limit),
+    offset: numberOf(offset),
+  };
   const read = { query, input: typeof input === "string" ? inputOf(input, terminal) : undefined };
   await connected(invocation, async (client) => {
     const find = (more = {}) => client.find(functionName, where, { ...options, ...more } as never);
     const pageOf: PageOf = async (size, cursor) =>
       find({ limit: size }).page({ ...read, cursor } as never);
-    const { first, leftOut } = await (query === undefined
+    const { first, ...omissions } = await (query === undefined
       ? printMatches(terminal, find(), isCsv)
       : printPages(terminal, pageOf, { isCsv, limit: options.limit ?? Infinity }));
     if (isCsv && first === undefined) terminal.result([], () => csvOf(["key"], []));
     if (count === true) {
-      const total = await client.total(functionName, { where, prefix } as never);
+      const total = await client.total(functionName, { where, prefix, partial } as never);
       terminal.caveat({ count: total.count }, `${counted(total.count, "key")} in all`);
     }
-    if (leftOut !== undefined) terminal.caveat({ leftOut }, leftOutText(leftOut));
+    const isPart = tellOmissions(terminal, omissions);
     if (first !== undefined)
       terminal.next(["state", "get", `${functionName}/${first}`, ...givenNode(invocation)]);
-    else if (leftOut === undefined)
+    else if (!isPart)
       terminal.comment(`no ${offset === undefined ? "" : "further "}key meets these conditions`);
   });
 };
@@ -51,12 +60,13 @@ type PageOf = (size: number, cursor: string | undefined) => Promise<ResultsView>
 interface Printed {
   /** The first key that was printed. */
   first?: string | undefined;
-  leftOut?: LeftOutView | undefined;
+  leftOut?: OmissionsView["leftOut"];
+  missing?: OmissionsView["missing"];
 }
 
 async function printMatches(
   terminal: Terminal,
-  found: AsyncIterable<MatchView> & Pick<Printed, "leftOut">,
+  found: AsyncIterable<MatchView> & OmissionsView,
   isCsv: boolean,
 ): Promise<Printed> {
   const textOf = isCsv ? csvFormatter() : (some: Batch) => tableOf(some.map(matchRow));
@@ -75,7 +85,7 @@ async function printMatches(
   }
   flush();
   if (flawed !== undefined) terminal.comment(unindexedText(flawed));
-  return { first, leftOut: found.leftOut };
+  return { first, leftOut: found.leftOut, missing: found.missing };
 }
 
 /** Prints a query's results. CSV waits for the last page, because any result may add a column. */
@@ -92,6 +102,7 @@ async function printPages(
     const page = await pageOf(Math.min(wantedCount, rowsMax), cursor);
     printed.first ??= page.items[0]?.key;
     printed.leftOut ??= page.leftOut;
+    printed.missing ??= page.missing;
     wantedCount -= page.items.length;
     cursor = page.cursor;
     if (isCsv) waiting.push(...page.items);

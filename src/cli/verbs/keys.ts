@@ -2,18 +2,26 @@
 import { connected } from "../connected.ts";
 import { givenNode } from "../given-node.ts";
 import type { RunVerb } from "../verb.ts";
+import { tellOmissions } from "./omissions.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [functionName = "", prefix = ""] = invocation.words;
-  const { limit } = invocation.options;
-  const options = { prefix, limit: limit === undefined ? undefined : Number(limit) };
+  const { limit, partial } = invocation.options;
+  const options = {
+    prefix,
+    partial: partial === true,
+    limit: limit === undefined ? undefined : Number(limit),
+  };
   await connected(invocation, async (client) => {
     let first: string | undefined;
-    for await (const key of client.keys(functionName, options)) {
+    const keys = client.keys(functionName, options);
+    for await (const key of keys) {
       first ??= key;
       terminal.result(key, () => key);
     }
-    if (first === undefined) terminal.comment("no matching keys have state");
-    else terminal.next(["state", "get", `${functionName}/${first}`, ...givenNode(invocation)]);
+    const isPart = tellOmissions(terminal, keys);
+    if (first !== undefined)
+      terminal.next(["state", "get", `${functionName}/${first}`, ...givenNode(invocation)]);
+    else if (!isPart) terminal.comment("no matching keys have state");
   });
 };

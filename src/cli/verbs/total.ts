@@ -1,5 +1,4 @@
 /** `latticework total order --by customer --sum amount`: counts keys, and adds up an indexed value. */
-import { leftOutText } from "../../views/left-out-text.ts";
 import { totalRows } from "../../views/rows.ts";
 import { connected } from "../connected.ts";
 import { csvOf } from "../csv.ts";
@@ -7,12 +6,13 @@ import { tableOf } from "../table.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { conditionsOf } from "./conditions.ts";
+import { tellOmissions } from "./omissions.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [functionName = "", conditions] = invocation.words;
-  const { by, sum, prefix, csv } = invocation.options;
+  const { by, sum, prefix = "", partial, csv } = invocation.options;
   if (csv === true && terminal.isJson) throw new UsageError("choose --csv or --json");
-  const options = { where: conditionsOf(conditions), by, sum, prefix };
+  const options = { where: conditionsOf(conditions), by, sum, prefix, partial };
   await connected(invocation, async (client) => {
     const total = await client.total(functionName, options as never);
     terminal.result(total, () => {
@@ -23,7 +23,6 @@ export const run: RunVerb = async (invocation, terminal) => {
       const rows = total.groups.map((each) => ({ ...each, group: each.value }));
       return csvOf(["group", ...figures], rows);
     });
-    const { leftOut } = total;
-    if (leftOut !== undefined) terminal.caveat({ leftOut }, leftOutText(leftOut));
+    tellOmissions(terminal, total);
   });
 };

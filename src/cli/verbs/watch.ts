@@ -3,7 +3,6 @@
  * Ctrl-C.
  */
 import { connectedToAll } from "../connected.ts";
-import { warnIfUnmigrated } from "../state/unmigrated.ts";
 import { targetOf } from "../target.ts";
 import type { RunVerb } from "../verb.ts";
 import { inputOf, jsonOf, textOf } from "../values.ts";
@@ -19,7 +18,6 @@ export const run: RunVerb = async (invocation, terminal) => {
   await connectedToAll(invocation, async (client) => {
     const handle = client.get(functionName, key) as unknown as Watchable;
     const value = input === undefined ? undefined : inputOf(input, terminal);
-    if (query === undefined) await warnIfUnmigrated(invocation, terminal);
     const states = handle.watch(query, value)[Symbol.asyncIterator]();
     process.once("SIGINT", () => void states.return?.());
     terminal.comment(terminal.paint("dim", `${functionName}/${key}, live; Ctrl-C ends it`));

@@ -1,8 +1,8 @@
 /** The page that searches a function's index, and totals the matches or runs a query on them. */
-import { leftOutText, unindexedText } from "../../views/left-out-text.ts";
+import { omissionsText, unindexedText } from "../../views/left-out-text.ts";
 import { resultRows } from "../../views/result-rows.ts";
 import { matchRow, totalRows } from "../../views/rows.ts";
-import type { MatchesView, ResultsView, TotalView } from "../../views/views.ts";
+import type { MatchesView, OmissionsView, ResultsView, TotalView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
 import { Choice, ChoiceForm } from "../parts/choice.tsx";
@@ -44,6 +44,13 @@ export function SearchPage({ choices, functions }: PageProps) {
           {field("List of keys", "keys")}
           {field("Group by", "by")}
           {field("Sum of", "sum")}
+          <Choice
+            label="If incomplete"
+            name="partial"
+            value={choices.partial ?? ""}
+            options={["", "show a part"]}
+            blank="fail"
+          />
         </ChoiceForm>
         <p class="quiet">
           Searches the function's index. Write conditions as JSON:{" "}
@@ -102,7 +109,7 @@ function MatchesCard({
   const flawed = "items" in view ? undefined : view.matches.find(({ unindexed }) => unindexed);
   return (
     <Card title="Matches">
-      {view.leftOut && <p class="notice warning">{leftOutText(view.leftOut)}</p>}
+      <Omitted view={view} />
       <p class="links">
         {choices.after !== undefined && <a href={link("")}>First matches</a>}
         {next !== undefined && <a href={link(next)}>Next matches</a>}
@@ -120,6 +127,11 @@ function MatchesCard({
       <Notes notes={flawed ? [unindexedText(flawed)] : []} />
     </Card>
   );
+}
+
+function Omitted({ view }: { readonly view: OmissionsView }) {
+  const text = omissionsText(view);
+  return text === undefined ? null : <p class="notice warning">{text}</p>;
 }
 
 function KeyResults({ name, choices: { keys = "", query = "", input = "" } }: SearchProps) {
@@ -156,7 +168,7 @@ function Total({ name, choices }: SearchProps) {
         <Shown asked={usePolled<TotalView>(path, seldomMs)}>
           {(total) => (
             <>
-              {total.leftOut && <p class="notice warning">{leftOutText(total.leftOut)}</p>}
+              <Omitted view={total} />
               <Table
                 label="Total"
                 rows={totalRows(
@@ -179,14 +191,15 @@ function Total({ name, choices }: SearchProps) {
 /** Builds the HTTP path and the command-line arguments of a search. */
 function searchOf(
   verb: "find" | "total",
-  { name, choices: { where } }: SearchProps,
-  options: Readonly<Record<string, string | undefined>>,
+  { name, choices: { where, partial } }: SearchProps,
+  own: Readonly<Record<string, string | undefined>>,
   after?: string,
 ) {
+  const options: typeof own = { ...own, partial: partial && "true" };
   const given = (all: typeof options) =>
     Object.entries(all).flatMap(([option, text]) => (text === undefined ? [] : [[option, text]]));
   const flags = given(options).flatMap(([option = "", text = ""]) =>
-    option === "descending" ? [`--${option}`] : [`--${option}`, text],
+    option === "descending" || option === "partial" ? [`--${option}`] : [`--${option}`, text],
   );
   const [route, start] = "query" in options ? ["page", "cursor"] : [verb, "after"];
   const query = String(new URLSearchParams(given({ where, ...options, [start]: after })));

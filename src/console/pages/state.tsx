@@ -138,7 +138,7 @@ interface StoredStateProps {
   readonly watch: Asked<unknown>;
 }
 
-/** Shows the state as it is stored if its watch has failed because a schema rejects a value. */
+/** Shows the state as it is stored if its watch has failed because that does not fit the code. */
 function StoredState({ target, path, watch }: StoredStateProps) {
   const isMisfit = watch.problem?.code === "handler_error";
   const copies = usePolled<readonly CopyView[]>(isMisfit ? `${path}?state` : undefined).value;

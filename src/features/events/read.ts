@@ -80,6 +80,7 @@ function stateOf(entity: Entity, registered: RegisteredFunction): Value | undefi
     migrated = broughtUp(entity, registered);
   } catch {
     // Calls and watches of the key report the failure.
+    return undefined;
   }
   try {
     return (migrated?.plain() ?? watchedOf(entity, registered.shape)) as Value;

@@ -11,17 +11,19 @@ import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { Backlog } from "./ahead/backlog.ts";
 import type { Standby } from "./ahead/standby.ts";
 import type { Twin } from "./ahead/twin.ts";
+import type { CheckedWrites } from "./checked-writes.ts";
 import type { Excerpts } from "./excerpts.ts";
 import { IndexRows, type Extent } from "./index-rows.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { IndexWork } from "./index-work.ts";
-import { indexNamesOf, type Computed } from "./indexed-values.ts";
+import { computeValues, indexNamesOf, type Computed } from "./indexed-values.ts";
 import { PartitionIndex, type IndexCode } from "./partition-index.ts";
 import { answerTo, type Found } from "./query/answer.ts";
 import { addLeftOut } from "./query/left-out.ts";
+import { withLongTexts } from "./query/long-texts.ts";
 import type { Page } from "./query/page.ts";
 import type { FindQuery, TotalQuery } from "./query/query.ts";
-import type { Row } from "./query/row.ts";
+import { isCut, unknownRow, type Row } from "./query/row.ts";
 import { SortedList } from "./query/sorted-list.ts";
 import type { Place, Side } from "./query/split-table.ts";
 import type { Scope } from "./query/table-search.ts";
@@ -36,8 +38,6 @@ export interface Reading extends Found {
   /** The requested partitions that this result does not cover. */
   readonly left: readonly PartitionId[];
   readonly isBuilding: boolean;
-  /** Whether a restore has yet to write some keys with the search's prefix. */
-  readonly isRestoring?: boolean;
 }
 
 /** Which of the requested partitions could be searched at one `#epoch`. */
@@ -49,6 +49,7 @@ interface Coverage extends Scope {
 /** What all indexes of a node share. */
 export interface IndexHost {
   readonly excerpts: Excerpts;
+  readonly checked: CheckedWrites;
   readonly standby: Standby;
   /** Is called when `work` has something to do. */
   onWork(index: FunctionIndex): void;
@@ -317,14 +318,13 @@ export class FunctionIndex implements IndexCode {
     const extent = { scope, isTagged };
     this.#reading.push(scope);
     try {
-      const found = yield* tag === ""
+      let found = yield* tag === ""
         ? this.rows.search(query, extent)
         : this.#searchTracked(query, extent, tag);
+      if (found?.undecided !== undefined) found = yield* this.#withLongTexts(query, found);
       if (found === undefined) return nothing();
       const leftOut = addLeftOut(found.leftOut, yield* this.rows.failures(query.prefix, extent));
-      if (leftOut === undefined) return { left, isBuilding, ...found };
-      const isRestoring = this.rows.isRestoring(query.prefix, scope);
-      return { left, isBuilding, ...found, leftOut, isRestoring };
+      return { left, isBuilding, ...found, ...(leftOut && { leftOut }) };
     } finally {
       this.#reading.splice(this.#reading.indexOf(scope), 1);
     }
@@ -366,6 +366,26 @@ export class FunctionIndex implements IndexCode {
       if (lossCount !== this.#lossCount) this.tracked.repeat(tag);
       else if (this.queue.led.size > 0) this.tracked.changed();
     }
+  }
+
+  /** Returns `undefined` if one of the partitions is lost while its keys are read. */
+  *#withLongTexts(query: FindQuery | TotalQuery, found: Found): Generator<void, Found | undefined> {
+    const { registered } = this;
+    const { needs: names } = query;
+    let isLost = false as boolean;
+    const whole = yield* withLongTexts(query, found, (key) => {
+      const partition = this.#partitionOf(key);
+      isLost ||= this.#wanted.get(partition) !== "led";
+      const replica = isLost ? undefined : this.#runtime.partitions.replica(partition);
+      const entity = replica?.glance(`${registered.name}/${key}`);
+      if (entity === undefined) return undefined;
+      const former = () => this.rows.table.get(key);
+      const computed = computeValues(entity, registered, { names, former, isWhole: true });
+      const { values, unindexed, reason } = computed;
+      if (values === undefined) return reason && unknownRow(key, names);
+      return { key, values, ...(unindexed && { unindexed }) };
+    });
+    return isLost ? undefined : whole;
   }
 
   /** While nothing changes, searches pass the same array, and its partitions are checked once. */
@@ -416,7 +436,7 @@ export class FunctionIndex implements IndexCode {
       this.#isTidy = false;
       this.#host.onWork(this);
     } else if (side !== undefined) {
-      const { excerpts, standby } = this.#host;
+      const { excerpts, checked, standby } = this.#host;
       const index: PartitionIndex = new PartitionIndex(
         this.#runtime.partitions.replica(partition)!,
         {
@@ -425,6 +445,7 @@ export class FunctionIndex implements IndexCode {
           standby,
           expiring: this.#expiring,
           excerpts,
+          checked,
           stored: (key) => this.rows.get(key),
           store: (key, computed) => this.#store(index, key, computed),
         },
@@ -488,9 +509,15 @@ export class FunctionIndex implements IndexCode {
     if (side !== "led") return;
     this.backlog.doneCount += 1;
     this.tracked.touch(rows);
+    const { values, unindexed } = computed;
+    // A long text may have changed behind the start that its row holds.
+    if (rows.length === 0 && values !== undefined && unindexed !== undefined) {
+      const row = { key, values, unindexed };
+      if (unindexed.some((name) => isCut(row, name))) this.tracked.touch([row]);
+    }
     if (!hasFailureChanged) return;
-    // None of the key's values is known, so it concerns every watched search of its prefix.
-    this.tracked.touch([{ key, values: {}, unindexed: indexNamesOf(this.registered) }]);
+    // None of the key's values may be known, so it concerns every watched search of its prefix.
+    this.tracked.touch([unknownRow(key, indexNamesOf(this.registered))]);
     const { clock, logger } = this.#runtime.platform;
     const { error } = computed;
     if (error === undefined || !this.logsFailures) return;
@@ -499,7 +526,7 @@ export class FunctionIndex implements IndexCode {
     const name = `${this.registered.name}/${key}`;
     logThrown(
       logger,
-      `${name} is left out of its index; latticework doctor counts such keys`,
+      `${name} cannot be indexed, so the searches that it may match fail; latticework doctor counts such keys`,
       error,
     );
   }

@@ -44,7 +44,7 @@ export async function searchLocked(
 ): Promise<unknown> {
   const { part, operation, deadlineAt } = turn;
   const input = call.input as SearchInput;
-  // A partial total must not depend on any one partition, and proves nothing.
+  // A partial search must not depend on any one partition, and proves nothing.
   const isPartial = (input.options as { partial?: boolean }).partial === true;
   if (!(part!.isRoot && operation.isQuery) && !isPartial) {
     const remainingMs = deadlineAt - runtime.platform.clock.now();

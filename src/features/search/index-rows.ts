@@ -12,7 +12,8 @@ import { spanOf, type Span } from "./query/spans.ts";
 import { SplitTable, type Place, type Side } from "./query/split-table.ts";
 import { searchTables, type Scope, type ScopedTable } from "./query/table-search.ts";
 
-const reasons = ["migrate", "index", "quarantine", "import"] as const;
+/** The reasons for which a key has no row. */
+const reasons = ["migrate", "quarantine", "import"] as const;
 
 /** The partitions that a search reads. */
 export interface Extent {
@@ -23,11 +24,9 @@ export interface Extent {
 
 export class IndexRows {
   readonly table: SplitTable;
-  /** The keys that have no row in `table`, with the reason as their only value. */
+  /** The keys whose values could not all be computed, with the reason as their only value. */
   readonly failed = new SplitTable(["reason"]);
   readonly #functionName: string;
-  /** The keys in `failed` that a restore has yet to write, with their partitions. */
-  readonly #restoring = new Map<string, PartitionId>();
 
   constructor(functionName: string, names: readonly string[]) {
     this.#functionName = functionName;
@@ -39,14 +38,14 @@ export class IndexRows {
   }
 
   get(key: string): Computed {
-    return this.table.get(key) ?? (this.failed.get(key)?.values as Computed | undefined) ?? {};
+    const row = this.table.get(key);
+    const failure = this.failed.get(key)?.values as Computed | undefined;
+    return failure === undefined ? (row ?? {}) : { ...row, ...failure };
   }
 
   /** Returns the rows that were removed and added, and whether the key's entry in `failed` has changed. */
   set(side: Side, partition: PartitionId, key: string, computed: Computed) {
-    const { reason, isRestoring } = computed;
-    if (isRestoring === true) this.#restoring.set(key, partition);
-    else if (this.#restoring.size > 0) this.#restoring.delete(key);
+    const { reason } = computed;
     const rows = this.table.set(side, partition, key, computed);
     const failures = this.failed.set(side, partition, key, reason ? { values: { reason } } : {});
     return { rows, hasFailureChanged: failures.length > 0 };
@@ -67,33 +66,23 @@ export class IndexRows {
     return searchTables(query, () => tablesOf(this.table, extent));
   }
 
-  /** Counts the keys with a prefix whose values could not be computed. */
+  /** Counts the keys with a prefix that have no row, although they have state. */
   *failures(prefix: string, extent: Extent): Generator<void, LeftOut | undefined> {
     if (this.failed.size === 0) return undefined;
     const options = { prefix, limit: examplesMax, count: true };
-    const search = { type: "find", where: {}, options };
+    const search = { type: "find", where: { reason: { in: reasons } }, options };
     const query = parseQuery(search, this.#functionName, ["reason"]) as FindQuery;
     const { part, count = 0 } = (yield* searchTables(query, () => tablesOf(this.failed, extent)))!;
     const examples = (part as Page<Row>).items.map(({ key, values }) => ({ key, ...values }));
     return count === 0 ? undefined : { count, examples: examples as LeftOutKey[] };
   }
 
-  /** Whether a restore has yet to write some keys with a prefix. */
-  isRestoring(prefix: string, { partitions }: Scope): boolean {
-    for (const [key, partition] of this.#restoring) {
-      // The key may have been written while this node kept no rows of it.
-      if (this.failed.get(key) === undefined) this.#restoring.delete(key);
-      else if (key.startsWith(prefix) && partitions.has(partition)) return true;
-    }
-    return false;
-  }
-
   /** Counts the led keys that the index lacks, wholly or in part, once for each cause. */
   gaps(): readonly LeftOut[] {
     const { list } = this.failed.led.columns.get("reason")!;
     const failed = reasons.map((reason) => gapOf(spanOf(list, only(reason)), { reason }));
-    const flawed = [...this.table.led.columns].map(([name, { unindexed }]) =>
-      gapOf(spanOf(unindexed), { reason: "value", name }),
+    const flawed = [...this.table.led.columns].map(([name, column]) =>
+      gapOf(spanOf(column.failed), { reason: "index", name }),
     );
     return [...failed, ...flawed].filter(({ count }) => count > 0);
   }

@@ -22,6 +22,7 @@ import { hasRoom, mustGiveWay } from "./ahead/room.ts";
 import { Searched } from "./ahead/searched.ts";
 import { Standby } from "./ahead/standby.ts";
 import { AwaitedBuilds, keysPerVisit } from "./awaited-builds.ts";
+import { CheckedWrites } from "./checked-writes.ts";
 import { Excerpts } from "./excerpts.ts";
 import { FunctionIndex, type IndexHost } from "./function-index.ts";
 import type { IndexBuild } from "./index-stats.ts";
@@ -36,6 +37,7 @@ const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
 
 export class Indexes implements IndexHost {
   readonly excerpts: Excerpts;
+  readonly checked: CheckedWrites;
   readonly standby: Standby;
   readonly searched: Searched;
   readonly otherNodes: OtherNodes;
@@ -51,6 +53,7 @@ export class Indexes implements IndexHost {
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
     this.excerpts = new Excerpts(runtime);
+    this.checked = new CheckedWrites(runtime, (name, key) => this.of(name)?.rows.table.get(key));
     this.standby = new Standby(runtime);
     this.searched = new Searched(runtime.clusterNow);
     this.otherNodes = new OtherNodes(runtime, this);
@@ -160,6 +163,7 @@ export class Indexes implements IndexHost {
     }
     this.review();
     this.report.log();
+    this.checked.dropOld();
   }
 
   /** Follows a jump of the cluster's clock, which may bring expired keys back. */

@@ -1,7 +1,7 @@
 /** Runs the searches that clients watch. The `watch` feature handles them like watched queries. */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import { resumed } from "../../client/searcher.ts";
-import type { LeftOut, SearchInput, SearchPage } from "../../definition/search.ts";
+import { noteOmissions, resumed } from "../../client/searcher.ts";
+import type { Omissions, SearchInput, SearchPage } from "../../definition/search.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { failedOutcome } from "../watch/query-outcome.ts";
 import type { Selection } from "../watch/subscriptions/selection.ts";
@@ -74,18 +74,19 @@ async function allMatches(
   const limit = Math.min(search.options.limit ?? Infinity, most + 1);
   // Matches are deduplicated by key, because a key may move from one page into the next.
   const found = new Map<string, Row>();
-  let leftOut: LeftOut | undefined;
+  const omissions: Omissions = {};
   for (let { options } = search; found.size < limit;) {
     const input = { ...search, options: { ...options, limit: limit - found.size } };
     const page = (await ask(input)) as SearchPage<Row>;
-    leftOut ??= page.leftOut;
+    noteOmissions(omissions, page);
     for (const row of page.items) found.set(row.key, row);
     if (!page.hasMore) break;
     options = resumed(options, page.items.at(-1));
   }
   const items = [...found.values()];
-  if (items.length <= most)
-    return leftOut && search.takesPage ? { items, hasMore: false, leftOut } : items;
+  const { leftOut, missing } = omissions;
+  const told = { ...(leftOut && { leftOut }), ...(missing && { missing }) };
+  if (items.length <= most) return leftOut || missing ? { items, hasMore: false, ...told } : items;
   const message = `a watched search has at most ${most} matches: narrow it, or give a limit`;
   throw new LatticeError("too_large", message);
 }

@@ -8,6 +8,7 @@ import { computeValues, valuesOfDraft, type Computed } from "./indexed-values.ts
 import type { Indexes } from "./indexes.ts";
 import { visibleUntil } from "./partition-index.ts";
 import type { Found } from "./query/answer.ts";
+import { isUndecided, unusableValue } from "./query/left-out.ts";
 import { compareTexts } from "./query/order.ts";
 import type { Page } from "./query/page.ts";
 import { matches, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
@@ -49,7 +50,7 @@ export class OpenMatches {
     const before = this.#indexes.of(functionName)?.rows.table.get(key);
     return this.#outcomesOf(change, functionName).some(({ values, unindexed, reason }) => {
       const after = values && { key, values, ...(unindexed && { unindexed }) };
-      return reason !== undefined || differ(query, found, before, after);
+      return (reason !== undefined && after === undefined) || differ(query, found, before, after);
     });
   }
 
@@ -83,9 +84,9 @@ function differ(
   before: Row | undefined,
   after: Row | undefined,
 ): boolean {
-  const isLeftOut = (row: Row | undefined): boolean =>
-    row?.unindexed?.some((name) => query.needs.includes(name)) === true;
-  if (isLeftOut(before) !== isLeftOut(after)) return true;
+  const isDoubtful = (row: Row | undefined): boolean =>
+    row !== undefined && (unusableValue(query, row) !== undefined || isUndecided(query, row));
+  if (isDoubtful(before) || isDoubtful(after)) return true;
   const matching = [before, after].filter((row) => row && matches(query, row)) as Row[];
   if (matching.length === 0) return false;
   if (matching.length === 2 && showAlike(query, before!, after!)) return false;

@@ -1,6 +1,7 @@
 /** Feeds the index of a function with the committed state of its keys in one partition. */
 import { allVouched, type Standby, type Vouched } from "./ahead/standby.ts";
 import type { Twin } from "./ahead/twin.ts";
+import type { CheckedWrites } from "./checked-writes.ts";
 import type { Excerpts, StoredExcerpt } from "./excerpts.ts";
 import { computeFromExcerpt, computeValues, type Computed } from "./indexed-values.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
@@ -32,6 +33,7 @@ interface IndexTarget {
   /** The list in which the partition keeps itself under the time at which its next key expires. */
   readonly expiring: SortedList<PartitionIndex>;
   readonly excerpts: Pick<Excerpts, "of" | "save">;
+  readonly checked: Pick<CheckedWrites, "take">;
   /** Returns what was last stored for a key. */
   stored(key: string): Computed;
   store(key: string, computed: Computed): void;
@@ -284,8 +286,10 @@ export class PartitionIndex {
 
   #index(entity: Entity, now: number): void {
     const { name, expireAt } = entity;
+    const compute: Compute = (code, former) =>
+      this.#target.checked.take(entity, code) ?? computeValues(entity, code, { former });
     if (entity.hasExpired(now)) this.#remove(name, expireAt!);
-    else this.#run(name, (code, former) => computeValues(entity, code, former), expireAt);
+    else this.#run(name, compute, expireAt);
   }
 
   /** Computes a key's row, and stores or compares it. Returns false if `compute` cannot. */

@@ -20,9 +20,9 @@ import type { Indexes } from "./indexes.ts";
 import type { KeyLists } from "./key-lists.ts";
 import { OpenMatches } from "./open-matches.ts";
 import { answerTo, pageLimit } from "./query/answer.ts";
-import { heldType, type ValueType } from "./query/expected-types.ts";
 import { shareOf } from "./query/page.ts";
-import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
+import type { FindQuery, Query, TotalQuery } from "./query/query.ts";
+import { heldType, type BoundType } from "./query/value-types.ts";
 import { positionsOf } from "./sessions.ts";
 
 /** How long a search waits here for a build or a transaction, at most and as a share of its timeout. */
@@ -30,11 +30,8 @@ const wait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
 
 export interface Scanned extends Reading {
   readonly version: number;
-  /**
-   * For each value type that the search expects, the type that the node's index actually holds (see
-   * `heldType`).
-   */
-  readonly types: readonly (ValueType | null)[];
+  /** For each of the search's conditions that is a range, the `heldType` of the node's index. */
+  readonly types: readonly (BoundType | null)[];
   /** Whether some partitions are `left` because of a transaction that has not ended. */
   readonly isUndecided?: boolean;
   /** In a session, the positions of the partitions that were read. */
@@ -155,7 +152,7 @@ export class Scanner {
 
   /** Searching each partition as soon as it is built would take the time that the others need. */
   #mustWait(functionName: string, query: Query, partitions: readonly PartitionId[]): boolean {
-    const takesPart = query.type === "keys" || (query.type === "total" && query.partial);
+    const takesPart = query.type === "keys" || query.partial;
     return !takesPart && this.#indexes.of(functionName)?.isBuilding(partitions) === true;
   }
 
@@ -191,8 +188,8 @@ export class Scanner {
     const index = this.#indexFor(functionName, query);
     const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);
     const { columns } = index.rows.table.led;
-    const types = expectedTypesOf(query).map((expected) =>
-      heldType(expected, (name, type) => columns.get(name)!.holds(type)),
+    const types = query.conditions.map(({ name, boundType }) =>
+      boundType ? heldType(boundType, (type) => columns.get(name)!.holds(type)) : null,
     );
     return { version, types, ...reading };
   }

@@ -11,15 +11,17 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
 import { answerTo, TotalMerger, type Part } from "./query/answer.ts";
-import { typeMismatch } from "./query/expected-types.ts";
+import type { Condition } from "./query/conditions.ts";
 import { addLeftOut } from "./query/left-out.ts";
 import type { Page } from "./query/page.ts";
-import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
+import type { FindQuery, Query, TotalQuery } from "./query/query.ts";
 import type { Row } from "./query/row.ts";
 import type { Subtotal } from "./query/sums.ts";
+import { heldType, isWord } from "./query/value-types.ts";
 import type { Indexes } from "./indexes.ts";
 import type { KeyLists } from "./key-lists.ts";
 import { queryOf } from "./query-of.ts";
+import { incomplete, wrongBound } from "./refusals.ts";
 import { Scanner, type Scanned, type Searcher } from "./scan.ts";
 import { searchedPositionsMax } from "./sessions.ts";
 import { hasTag, Shares, type Share } from "./shares.ts";
@@ -41,6 +43,8 @@ const timeShare = 0.5;
 const retryAfterMs = 500;
 const partitionsNamedMax = 8;
 const finalCodes = ["too_large", "failed_precondition"];
+/** For each type of bound, the range that holds all values of the other type. */
+const ofOtherType = { number: { prefix: "" }, string: { gte: -Number.MAX_VALUE } };
 
 interface Scan extends Searcher {
   readonly search: unknown;
@@ -62,8 +66,6 @@ export class Searches {
   readonly #runtime: Runtime;
   readonly #scanner: Scanner;
   readonly #shares: Shares;
-  /** What has been logged about types. There are only a few warnings for each indexed value. */
-  readonly #warnings = new Set<string>();
 
   constructor(runtime: Runtime, indexes: Indexes, lists: KeyLists) {
     this.#runtime = runtime;
@@ -115,7 +117,7 @@ export class Searches {
     if (shares.length === 1) {
       const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
       await this.#round(gathering, shares, request.timeoutMs * timeShare);
-      if (gathering.missing.length === 0) return this.#pageOf(gathering);
+      if (gathering.missing.length === 0) return this.#pageOf(await this.#checked(gathering));
     }
     const input = request.input as SearchInput;
     let { after, offset } = query;
@@ -164,24 +166,56 @@ export class Searches {
   async #gather(request: NodeRequest, query: Query): Promise<Gathering> {
     const gathering = await this.#rounds(request, query, this.#sharesOf(request, query));
     const readTag = request.requester?.readTag;
-    if (gathering.missing.length === 0) this.#warnOfTypes(gathering);
     // No node reports when a partition returns.
-    else if (readTag) this.#runtime.use(watchFeature).interests.fireLater(readTag);
-    return gathering;
+    if (readTag && gathering.missing.length > 0)
+      this.#runtime.use(watchFeature).interests.fireLater(readTag);
+    return this.#checked(gathering);
   }
 
-  #warnOfTypes({ request, query, answers }: Gathering): void {
-    const types = answers.map((answer) => answer.types);
-    const mismatch = typeMismatch(expectedTypesOf(query), types);
-    if (mismatch === undefined) return;
-    const warning = `a search of ${request.functionName} ${mismatch}; types are not converted`;
-    if (!this.#warnings.has(warning)) this.#runtime.platform.logger.warn(warning);
-    this.#warnings.add(warning);
+  /** Fails unless the answers are the whole result, or the caller takes a part. */
+  #checked(gathering: Gathering): Gathering | Promise<Gathering> {
+    const { query, answers, missing } = gathering;
+    const mistyped = query.conditions.filter(({ boundType }, at) => {
+      const holds = (type: string): boolean => answers.some(({ types }) => types[at] === type);
+      return boundType !== undefined && (heldType(boundType, holds) ?? boundType) !== boundType;
+    });
+    if (mistyped.length === 0 || missing.length > 0) return checkWhole(gathering);
+    return this.#checkBounds(gathering, mistyped).then(() => checkWhole(gathering));
+  }
+
+  /**
+   * Refuses bounds of which the index holds only the other type. Keys that the rest of the search rules
+   * out do not count, since they may be another customer's.
+   */
+  async #checkBounds({ request, query }: Gathering, mistyped: readonly Condition[]): Promise<void> {
+    const rest = Object.entries(query.where as object).filter(
+      ([name]) => !mistyped.some((one) => one.name === name),
+    );
+    for (const condition of mistyped) {
+      const { name, boundType } = condition;
+      const firstWith = async (range: object) => {
+        const where = { ...Object.fromEntries(rest), [name]: range };
+        return (await this.#first(request, where, query.prefix))?.values[name];
+      };
+      const held = await firstWith(ofOtherType[boundType!]);
+      if (held === undefined) continue;
+      // One word, such as "" or "none", may stand for a missing number.
+      if (isWord(held) && (await firstWith({ prefix: "", ne: held })) === undefined) continue;
+      throw wrongBound(request.functionName, condition);
+    }
+  }
+
+  /** Returns any match of some conditions, without the checks of a caller's search. */
+  async #first(request: NodeRequest, where: object, prefix: string): Promise<Row | undefined> {
+    const input = { type: "find", where, options: { prefix, limit: 1 } };
+    const query = queryOf(this.#runtime.registry.find(request.functionName), input);
+    const found = await this.#rounds({ ...request, input }, query, this.#sharesOf(request, query));
+    return (merged(query, found.answers) as Page<Row>).items[0];
   }
 
   async #rounds(request: NodeRequest, query: Query, first: readonly Share[]): Promise<Gathering> {
     const { clock } = this.#runtime.platform;
-    const isPartial = query.type === "total" && query.partial;
+    const isPartial = query.partial;
     const waitMs = request.timeoutMs * timeShare;
     const until = clock.now() + Math.min(patienceMs, waitMs);
     const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
@@ -254,17 +288,19 @@ function take(
   { node, partitions }: Share,
   scanned: Scanned,
 ): readonly PartitionId[] {
-  const { left, isBuilding, isUndecided, isRestoring } = scanned;
-  // Restored sends, timers and tasks go on at once, and must not act on part of the keys.
-  if (isRestoring === true && isOfFunction(gathering.request)) {
-    gathering.problem = "some of its keys are still being restored";
-    return partitions;
-  }
+  const { left, isBuilding, isUndecided } = scanned;
   if (left.length < partitions.length) gathering.answers.push(scanned);
   if (isBuilding) gathering.problem = `${node} is building the index`;
   else if (isUndecided === true)
     gathering.problem = `on ${node}, a transaction that may change the result has not ended`;
   return left;
+}
+
+function checkWhole(gathering: Gathering): Gathering {
+  const { request, query, answers } = gathering;
+  const leftOut = query.partial ? undefined : leftOutOf(answers)?.leftOut;
+  if (leftOut === undefined) return gathering;
+  throw incomplete(request.functionName, leftOut, !isOfFunction(request));
 }
 
 /** Whether a handler, query or task makes the search, rather than a client. */
@@ -278,10 +314,15 @@ function merged(query: Query, answers: readonly Scanned[]): Part {
   return answer.result();
 }
 
-function pageOf({ query, answers }: Gathering): Part {
+function pageOf({ query, answers, missing }: Gathering): Part {
   const count = answers.reduce((sum, answer) => sum + (answer.count ?? 0), 0);
   const counted = query.type === "find" && query.count ? { count } : undefined;
-  return Object.assign(merged(query, answers), counted, leftOutOf(answers));
+  return Object.assign(
+    merged(query, answers),
+    counted,
+    leftOutOf(answers),
+    missing.length > 0 && { missing },
+  );
 }
 
 function leftOutOf(answers: readonly Scanned[]): { readonly leftOut: LeftOut } | undefined {

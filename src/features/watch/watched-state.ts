@@ -27,7 +27,7 @@ export class WatchedState {
 
   /**
    * Reads one field, or all if `field` is "".
-   * @throws DataError `handler_error` if a schema rejects a stored value
+   * @throws DataError `handler_error` if `migrate` fails, or a stored value does not fit the code
    */
   read(name: EntityName, field: string): { value: Value; degraded: boolean } {
     const { registry, partitions, addresses } = this.#runtime;
@@ -54,19 +54,16 @@ export class WatchedState {
     return { code: error.code, message: settings.exposeErrors ? error.message : error.problem };
   }
 
-  /**
-   * Returns an entity's state migrated to the current version, or `undefined` if watchers should
-   * see the state as stored. If `migrate` throws, the error is only reported here, whereas a call
-   * would fail.
-   */
+  /** Returns an entity's state migrated to the current version, or `undefined` if it needs no migration. */
   #broughtUp(entity: Entity, registered: RegisteredFunction): Draft | undefined {
     try {
       return broughtUp(entity, registered);
     } catch (error) {
-      const { logger } = this.#runtime.platform;
-      logThrown(logger, `${entity.name} watch: migrate failed, so it shows older state`, error);
+      logThrown(this.#runtime.platform.logger, `${entity.name} watch: migrate failed`, error);
       this.#failedMigrations.add(entity, error);
-      return undefined;
+      const why = DataError.is(error) ? ` (${error.problem})` : "";
+      const problem = `migrate fails for this key${why}: deploy a fix, roll back, or delete the key`;
+      throw new DataError("handler_error", entity.name, problem);
     }
   }
 }

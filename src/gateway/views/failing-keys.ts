@@ -12,13 +12,11 @@ import { counted, printable } from "../../views/wording.ts";
 import { survey } from "./survey.ts";
 import { unfinishedFindings } from "./unfinished-keys.ts";
 
-const fixValue = "let the index return a shorter string, a finite number, a boolean or nothing";
 const advices = {
-  index: "deploy an index that handles these keys; the nodes' logs have the error",
+  index: "deploy an index that handles these keys, or change them; the nodes' logs have the error",
   quarantine: "deploy a fix, or release the quarantine",
   import: "wait for it, or repeat it if it was interrupted",
-  value: fixValue,
-  type: fixValue,
+  type: "let the index return one type",
 };
 
 export async function failingKeysOf(node: LatticeNode, principal: Principal): Promise<Finding[]> {
@@ -70,12 +68,12 @@ function gapFinding({ functionName, count, examples }: IndexGap, visibility: Vis
     .map(({ key }) => entityName(functionName, key))
     .filter((name) => visibility.seesName(name));
   const searches = `searches of ${functionName}${cause.name === undefined ? "" : ` by ${cause.name}`}`;
-  // An import may still be running, and a key with one bad value is found by its others.
-  const isWarning = cause.reason === "import" || cause.reason === "value";
+  // An import may still be running.
+  const isWarning = cause.reason === "import";
   return {
     isGood: isWarning,
     ...(isWarning && { isWarning }),
-    what: `${searches} leave out ${counted(count, "key")}, because ${reasonText(cause)}${listed(names, count)}`,
+    what: `${searches} fail on ${counted(count, "key")}, because ${reasonText(cause)}${listed(names, count)}`,
     ...(cause.reason === "migrate"
       ? migrationAdvice(functionName)
       : { advice: advices[cause.reason] }),

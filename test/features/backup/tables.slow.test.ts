@@ -248,7 +248,7 @@ test("a key that is partly imported is left out of searches, and counted", async
   const searcher = searcherOf<{ room: typeof room }>(site.node.reader);
   const total = async () => {
     const { sum, leftOut } = await site.time.settled(
-      searcher.total("room", { sum: "size" }).then(),
+      searcher.total("room", { sum: "size", partial: true }).then(),
     );
     return [sum, leftOut?.examples];
   };

@@ -227,7 +227,7 @@ test("a check finds keys that fail or grow too large and changes nothing, and a 
     "item migrate-failed thrown": 3,
     "item migrate-failed too_large": 1,
     "item index-failed thrown": 1,
-    "item unindexed cents": 1,
+    "item unindexed cents": 2,
   };
   await stage.sleep(1_000);
   const hashes = stage.hashes();

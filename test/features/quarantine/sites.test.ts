@@ -62,7 +62,8 @@ for (const site of ["[index]", "[migrate]", "[task audit]", "[route to mirror]"]
     const firstCount = site === "[migrate]" ? 2 : 1;
     assert.equal(runCount, firstCount);
     const searcher = searcherOf<typeof faulty>(cluster.node("b").reader);
-    const leftOut = async () => (await cluster.settled(searcher.total("ledger").then())).leftOut;
+    const leftOut = async () =>
+      (await cluster.settled(searcher.total("ledger", { partial: true }).then())).leftOut;
     const isIndexing = site === "[index]" || site === "[migrate]";
     assert.equal((await leftOut())?.examples[0]?.reason, isIndexing ? "quarantine" : undefined);
     await cluster.settled(quarantine.release("ledger"));

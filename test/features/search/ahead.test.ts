@@ -195,7 +195,10 @@ test("a follower does not index a change while its primary is stuck", async () =
   const { platform } = cluster.nodes.get(primary)!;
   platform.pause();
   await cluster.sleep(750);
-  assert.deepEqual(runs, []);
+  assert.deepEqual(
+    runs.map(({ host }) => host),
+    [primary],
+  );
   platform.resume();
   await cluster.sleep(2_000);
   assert.equal(runs.length, 2);
@@ -529,7 +532,9 @@ test("writes that outrun the index count as a build for which searches wait", as
   await using stage = await started(["a"]);
   await stage.warm();
   const purposes = () => stage.statuses()[0]!.indexBuilds?.map(({ purpose }) => purpose);
-  await stage.cluster.settled(Promise.all(numbers.map((n) => stage.set(n, n + 1))));
+  // A write of a field would bring its values along.
+  const touch = (n: number) => stage.client.get("order", `o${n}`).expire(3_600_000);
+  await stage.cluster.settled(Promise.all(numbers.map(touch)));
   await stage.cluster.until("it is reported", () => purposes() !== undefined, 5_000);
   assert.deepEqual(purposes(), ["searches"]);
   await stage.check("own");

@@ -17,10 +17,8 @@ let isBusy = false;
 const order = defineFunction({
   state: { cents: crdt.register(0) },
   index: {
-    cents({ cents }) {
-      if (cents.value < 0) throw new Error("a secret debt");
-      return cents.value;
-    },
+    // A debt is a text, which a range of numbers cannot search.
+    cents: ({ cents }) => (cents.value < 0 ? String(cents.value) : cents.value) as number,
   },
   handlers: { set: (ctx, cents: number) => ctx.state.cents.set(cents) },
   queries: { read: (ctx): Promise<null> | null => (isBusy ? ctx.get(gate, "g").pass() : null) },
@@ -31,25 +29,34 @@ const gate = defineFunction({
   queries: { pass: () => null },
 });
 
+const small = { cents: { lt: 10 } };
+
 type Paging = { readonly cursor?: string | undefined; readonly prefix?: string };
 const shop = defineFunction({
   handlers: {},
   queries: {
-    page: async (ctx, { cursor, prefix }: Paging) =>
+    page: async (ctx, { cursor, prefix = "" }: Paging) =>
       ctx.find(order, {}, { order: "cents", limit: 1, prefix }).page({ cursor }),
     read: async (ctx, prefix: string) =>
       ctx.find(order, {}, { prefix, timeoutMs: 3_000 }).page({ query: "read" }),
     async leftOut(ctx) {
-      const matches = ctx.find(order, {});
+      const matches = ctx.find(order, small, { partial: true });
       await collect(matches);
-      return [matches.leftOut, (await matches.page()).leftOut, (await ctx.total(order)).leftOut];
+      return [
+        matches.leftOut,
+        (await matches.page()).leftOut,
+        (await ctx.total(order, { where: small, partial: true })).leftOut,
+      ];
     },
   },
 });
 const report = defineFunction({
   state: {},
   tasks: {
-    run: (task) => task.step("page", async (step) => step.find(order, {}, { limit: 1 }).page()),
+    run: (task) =>
+      task.step("page", async (step) =>
+        step.find(order, small, { limit: 1, partial: true }).page(),
+      ),
   },
   handlers: { start: (ctx) => ctx.start("run") },
 });
@@ -121,11 +128,15 @@ test("functions and tasks learn how many keys are left out, and clients which of
   assert.deepEqual(result!.leftOut, counted);
   assert.doesNotMatch(bytesOf(result!.cursor), /ann/);
   for (const operator of [client, cluster.node("node-1")])
-    assert.equal((await operator.total("order")).leftOut?.examples.length, 2);
+    assert.equal(
+      (await operator.total("order", { where: small, partial: true })).leftOut?.examples.length,
+      2,
+    );
   const ann = await cluster.connect({ auth: "ann" });
-  const own = { count: 1, examples: [{ key: "ann/3", reason: "index" }] };
-  assert.deepEqual((await ann.total("order", { prefix: "ann/" })).leftOut, own);
-  assert.deepEqual((await ann.find("order", {}, { prefix: "ann/" }).page()).leftOut, own);
+  const options = { prefix: "ann/", partial: true };
+  const own = { count: 1, examples: [{ key: "ann/3", reason: "type", name: "cents" }] };
+  assert.deepEqual((await ann.total("order", { where: small, ...options })).leftOut, own);
+  assert.deepEqual((await ann.find("order", small, options).page()).leftOut, own);
 });
 
 test("cursors show neither key, value nor length, and are equal on all nodes", async () => {

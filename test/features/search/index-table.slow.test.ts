@@ -49,6 +49,11 @@ const conditions: (readonly [unknown, IndexValue[]])[] = [
   [{ contains: "1", in: [10, "x"] }, []],
 ];
 
+function excludedBy(condition: unknown): unknown[] {
+  const { ne, notIn = [] } = (condition ?? {}) as { ne?: unknown; notIn?: unknown[] };
+  return [ne, ...notIn];
+}
+
 function start(table: IndexTable, search: object, scope?: Scope) {
   return searchTables(parseQuery(search, "f", names) as FindQuery, () => [
     { table, scope },
@@ -81,7 +86,8 @@ function world(seed: number) {
     const changed = pick(names);
     const row = { key, values: { ...fresh, ...rows.get(key)?.values, [changed]: fresh[changed]! } };
     if (random() < 0.1) rows.delete(key);
-    else rows.set(key, seed % 2 === 0 && random() < 0.1 ? { ...row, unindexed: ["a"] } : row);
+    else if (seed % 2 === 1 || random() >= 0.1) rows.set(key, row);
+    else rows.set(key, { key, values: { ...row.values, a: null }, unindexed: ["a"] });
     table.set(Number(key) % 4, key, rows.get(key)?.values, rows.get(key)?.unindexed);
   };
   const change = (count = 20): void => void Array.from({ length: count }, write);
@@ -96,13 +102,19 @@ function world(seed: number) {
       row.key.startsWith(prefix) &&
       (!scope || Number(row.key) % 2 === 0) &&
       drawn.every(
-        ([name, [, meeting]]) =>
-          row.unindexed?.[0] === name || elements(row, name).some((one) => meeting.includes(one)),
+        ([name, [condition, meeting]]) =>
+          row.unindexed?.[0] === name ||
+          (elements(row, name).some((one) => meeting.includes(one)) &&
+            !elements(row, name).some((one) => excludedBy(condition).includes(one))),
       );
-    const expect = (by?: string) => {
+    const expect = (by?: string, order?: string) => {
       const all = [...rows.values()].filter(mayMatch);
       const wanted = all.filter((row) => !row.unindexed || !("a" in where || by === "a"));
-      return { wanted, leftOutCount: all.length - wanted.length };
+      return {
+        wanted,
+        leftOutCount:
+          order === "a" ? all.filter((row) => row.unindexed).length : all.length - wanted.length,
+      };
     };
     return { where, prefix, scope, expect };
   };
@@ -121,7 +133,7 @@ test("a page and its count are exact, whatever is written while the search pause
       const after = pick([undefined, pick([...rows.values()])]);
       const options = { prefix, order, descending, offset, limit, after, count: true };
       const found = finish(start(table, { type: "find", where, options }, scope), change);
-      const { wanted, leftOutCount } = expect();
+      const { wanted, leftOutCount } = expect(undefined, order);
       const rank = (row: Row) =>
         Math.min(...elements(row, order ?? "").map((one) => values.indexOf(one)));
       const label = (row: Row): string => rank(row).toString(36) + row.key;

@@ -1,122 +1,235 @@
-/** A search says which keys it has to leave out. */
+/** A search gives the whole answer or fails, unless it is partial. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction, type IndexValue } from "../../../src/entry/main.ts";
+import {
+  crdt,
+  defineFunction,
+  type IndexValue,
+  type LatticeError,
+} from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { collect } from "../../support/collect.ts";
 import { nextOf } from "../../support/next-of.ts";
 
-const order = defineFunction({
-  state: { note: crdt.register(""), amount: crdt.register<IndexValue>(0) },
-  index: {
-    note({ note }) {
-      if (note.value === "bad") throw new Error("a bad note");
-      return note.value;
-    },
-    amount: ({ amount }) => (amount.value === "NaN" ? NaN : (amount.value as number)),
-  },
-  handlers: {
-    set({ state }, [note, amount]: [string, IndexValue]) {
-      state.note.set(note);
-      state.amount.set(amount);
-    },
-    remove: (ctx) => ctx.delete(),
-  },
-});
+type Order = [note: string, amount: IndexValue | IndexValue[]];
 
-async function clusterWith(orders: Record<string, [string, IndexValue]>) {
-  const cluster = await createTestCluster({ functions: { order }, partitions: 16 });
+function orderOf({ isStrict = false, version = 1 } = {}) {
+  return defineFunction({
+    version,
+    state: { note: crdt.register(""), amount: crdt.register<Order[1]>(0) },
+    ...(version > 1 && {
+      migrate({ note }: { note: { value: string } }) {
+        if (note.value === "bad") throw new Error("a secret");
+      },
+    }),
+    index: {
+      note({ note }) {
+        if (isStrict && note.value === "bad") throw new Error("a secret");
+        return note.value;
+      },
+      amount: ({ amount }) => (isStrict && amount.value === "NaN" ? NaN : (amount.value as number)),
+    },
+    handlers: {
+      set({ state }, [note, amount]: Order) {
+        state.note.set(note);
+        state.amount.set(amount);
+      },
+      remove: (ctx) => ctx.delete(),
+    },
+  });
+}
+
+/** Stores orders, and then restarts the nodes with code that fails for some of them. */
+async function clusterWith(orders: Record<string, Order>, next = orderOf({ isStrict: true })) {
+  const functionsOf = (order: typeof next) => ({
+    order,
+    report: defineFunction({
+      queries: {
+        why: (ctx) =>
+          ctx.total(order, { by: "note" }).catch((error: unknown) => {
+            const { message, data } = error as LatticeError;
+            return JSON.stringify([message, data]);
+          }),
+      },
+    }),
+  });
+  const cluster = await createTestCluster({ functions: functionsOf(orderOf()), partitions: 16 });
   for (const [key, input] of Object.entries(orders))
     await cluster.client.get("order", key).set(input);
+  for (const { id } of [...cluster.nodes]) {
+    await cluster.leave(id);
+    await cluster.restart(id, { functions: functionsOf(next) });
+    await cluster.settled();
+  }
   return cluster;
 }
 
-test("failing keys are counted within the prefix, also after a crash", async () => {
-  await using cluster = await clusterWith({ a: ["", 1], c: ["", 2] });
+const keysOf = async (matches: { toArray(): Promise<{ key: string }[]> }) =>
+  (await matches.toArray()).map(({ key }) => key);
+
+test("a key without a row fails every search of its prefix, and no other", async () => {
+  const bad = ["a1", "a2", "a3", "a4", "a5", "a6", "b"];
+  const orders = Object.fromEntries(bad.map((key): [string, Order] => [key, ["bad", 10]]));
+  await using cluster = await clusterWith(
+    { ...orders, a: ["", 1], c: ["", 2] },
+    orderOf({ version: 2 }),
+  );
   const { client } = cluster;
-  const keys = ["a1", "a2", "a3", "a4", "a5", "a6", "b"];
-  for (const key of keys) await client.get("order", key).set(["bad", 10]);
   cluster.crash("node-1");
-  const examples = keys.slice(0, 5).map((key) => ({ key, reason: "index" }));
-  const { sum, leftOut } = await client.total("order", { sum: "amount" });
-  assert.deepEqual([sum, leftOut], [3, { count: 7, examples }]);
-  assert.ok(!("leftOut" in (await client.total("order", { prefix: "c" }))));
-  const matches = client.find("order", { amount: 5 }, { prefix: "b" });
+  const leftOut = {
+    count: 7,
+    examples: bad.slice(0, 5).map((key) => ({ key, reason: "migrate" })),
+  };
+  await assert.rejects(async () => client.total("order", { sum: "amount" }), {
+    code: "failed_precondition",
+    message: /7 keys of order may match.* for "a1", migrate fails\. Deploy a fix.*partial/,
+    data: { leftOut },
+  });
+  const part = await client.total("order", { sum: "amount", partial: true });
+  assert.deepEqual([part.sum, part.leftOut], [3, leftOut]);
+  assert.equal((await client.total("order", { prefix: "c" })).count, 1);
+  const matches = client.find("order", { amount: 5 }, { prefix: "b", partial: true });
   assert.deepEqual(await collect(matches), []);
-  assert.deepEqual(matches.leftOut, { count: 1, examples: [{ key: "b", reason: "index" }] });
-  await client.get("order", "b").remove();
-  await collect(matches);
-  assert.equal(matches.leftOut, undefined);
+  assert.deepEqual(matches.leftOut, { count: 1, examples: [{ key: "b", reason: "migrate" }] });
 });
 
-test("a value that the index cannot hold affects only the searches that need it", async () => {
-  const start = "x".repeat(1_023);
-  await using cluster = await clusterWith({ a: [`${start}😀`, 1], b: ["x", 2], c: ["x", "NaN"] });
+test("an entry that fails for a key affects only the searches that need it for that key", async () => {
+  await using cluster = await clusterWith({ a: ["bad", 1], b: ["x", 2], c: ["y", "NaN"] });
   const { client } = cluster;
-  const only = (key: string, name: string) => ({
-    count: 1,
-    examples: [{ key, reason: "value", name }],
+  const fails = (key: string, name: string) => ({
+    code: "failed_precondition",
+    data: { leftOut: { count: 1, examples: [{ key, reason: "index", name }] } },
   });
-  const all = await client.total("order", { sum: "amount" });
-  assert.deepEqual([all.sum, all.leftOut], [3, only("c", "amount")]);
-  const byNote = await client.total("order", { by: "note" });
-  assert.deepEqual([byNote.count, byNote.leftOut], [2, only("a", "note")]);
-  const ruledOut = await client.total("order", { by: "note", where: { amount: 2 } });
-  assert.deepEqual(ruledOut.leftOut, only("c", "amount"));
-  assert.deepEqual(await collect(client.find("order", { amount: 1 })), [
-    { key: "a", values: { note: start, amount: 1 }, unindexed: ["note"] },
+  assert.equal((await client.total("order")).count, 3);
+  assert.equal((await client.total("order", { sum: "amount", prefix: "a" })).sum, 1);
+  assert.deepEqual(await keysOf(client.find("order", { note: "x", amount: 2 })), ["b"]);
+  assert.deepEqual(await client.find("order", {}, { prefix: "a" }).toArray(), [
+    { key: "a", values: { note: null, amount: 1 }, unindexed: ["note"] },
   ]);
-  assert.deepEqual(await collect(client.find("order", { note: start })), []);
-  await client.get("order", "a").set([start, 1]);
-  assert.equal((await client.total("order", { by: "note" })).leftOut, undefined);
+  await assert.rejects(async () => client.total("order", { sum: "amount" }), fails("c", "amount"));
+  await assert.rejects(async () => client.total("order", { by: "note" }), fails("a", "note"));
+  await assert.rejects(client.find("order", { note: null as never }).first(), fails("a", "note"));
+  await assert.rejects(
+    collect(client.find("order", {}, { order: "amount" })),
+    fails("c", "amount"),
+  );
+  const skipping = client.find("order", { note: "x" }, { offset: 1 });
+  await assert.rejects(async () => skipping.page(), fails("a", "note"));
+
+  const list = await client.find("order", { note: { ne: "y" } }, { partial: true }).toArray();
+  assert.deepEqual([list.map(({ key }) => key), list.leftOut?.count], [["b"], 1]);
+  assert.equal(
+    cluster.nodes.reduce((sum, node) => sum + node.stats().functions[0]!.index!.failures, 0),
+    2,
+  );
+  await client.get("order", "a").set(["mended", 1]);
+  assert.equal((await client.total("order", { by: "note" })).count, 3);
 });
 
-test("contains, notIn, first and toArray tell of a text that is too long to search", async () => {
-  await using cluster = await clusterWith({ a: [`${"x".repeat(1_024)}shop`, 1], b: ["Shop", 2] });
-  const leftOut = { count: 1, examples: [{ key: "a", reason: "value", name: "note" }] };
-  for (const note of [{ contains: "shop" }, { notIn: ["x"] }]) {
-    const list = await cluster.client.find("order", { note }).toArray();
-    assert.deepEqual([list.map(({ key }) => key), list.leftOut], [["b"], leftOut]);
-    const search = cluster.client.find("order", { note, amount: 1 });
-    assert.deepEqual([await search.first(), search.leftOut], [undefined, leftOut]);
-  }
+test("the error of a function's search names no key, and quotes no state", async () => {
+  await using cluster = await clusterWith({ ann: ["bad", 1] });
+  const why = JSON.stringify(await cluster.client.get("report", "a").why());
+  assert.match(why, /1 key of order may match.*index\.note throws/);
+  assert.doesNotMatch(why, /\bann\b|secret/);
 });
 
-test("a value that is not a number is reported by sums, and by ranges if it spells one", async () => {
+test("a value that would match in another type fails the search", async () => {
   await using cluster = await clusterWith({
-    a: ["", 1],
-    b: ["", "7"],
-    c: ["", true],
-    d: ["", null],
-    e: ["", "none"],
-    f: ["other", "70"],
+    number: ["a", 12],
+    text: ["b", "7"],
+    flag: ["c", true],
+    word: ["d", "none"],
+    list: ["e", [3, 4]],
+  });
+  const find = (where: object, partial = false) =>
+    keysOf(cluster.client.find("order", where, { partial }));
+  for (const [amount, key] of [
+    ["12", "number"],
+    [7, "text"],
+    ["true", "flag"],
+    [{ in: ["x", "012"] }, "number"],
+    [{ all: [3, "4"] }, "list"],
+    [{ ne: "12" }, "number"],
+    [{ notIn: ["4"] }, "list"],
+    [{ gt: 5, lt: 10 }, "text"],
+    [{ gt: "10", lt: "20" }, "number"],
+  ] as const) {
+    const data = { leftOut: { count: 1, examples: [{ key, reason: "type", name: "amount" }] } };
+    await assert.rejects(find({ amount }), { code: "invalid_argument", data });
+    assert.ok(!(await find({ amount }, true)).includes(key));
+    await assert.doesNotReject(find({ amount, note: "d" }));
+  }
+  assert.deepEqual(await find({ amount: { in: [12, "12"] } }), ["number"]);
+  assert.deepEqual(await find({ amount: "13" }), []);
+  assert.deepEqual(await find({ amount: { gte: 10 } }), ["number"]);
+  await assert.rejects(async () => cluster.client.total("order", { sum: "amount" }), /4 keys/);
+});
+
+test("a bound is refused if the keys that it selects from hold only the other type", async () => {
+  await using cluster = await clusterWith({
+    "ann/1": ["2026-01-01", 1_767_225_600_000],
+    "cat/1": ["one", 0],
+    "cat/2": ["two", 0],
   });
   const { client } = cluster;
-  const mistyped = (key: string) => ({ key, reason: "type", name: "amount" });
-  const total = await client.total("order", { sum: "amount", where: { note: "" } });
-  assert.deepEqual([total.count, total.sum], [5, 1]);
-  assert.deepEqual(total.leftOut?.examples, ["b", "c", "e"].map(mistyped));
-  const small = await client.total("order", { where: { amount: { lt: 10 } } });
-  assert.deepEqual(small.leftOut?.examples, [mistyped("b")]);
+  for (const where of [
+    { amount: { gte: "2020-01-01" } },
+    { amount: { contains: "7" } },
+    { note: { lt: 1_800_000_000_000 } },
+    { note: { gt: 0 }, amount: { gt: "a" } },
+  ] as never[]) {
+    const refusal = { code: "invalid_argument", message: /holds only (number|string)s.*Convert/ };
+    await assert.rejects(client.find("order", where, { partial: true }).first(), refusal);
+    await assert.rejects(async () => client.total("order", { where }), refusal);
+    assert.equal(await client.find("order", where, { prefix: "bob/" }).first(), undefined);
+  }
+  const ofWords = (prefix: string) =>
+    client.find("order", { note: { gt: 5 } } as never, { prefix }).first();
+  await assert.rejects(ofWords("cat/"), /holds only strings/);
+  assert.equal(await ofWords("cat/1"), undefined);
+});
+
+test("a partial search goes without the partitions that do not answer, and names them", async () => {
+  const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
+  const functions = { order: orderOf() };
+  await using cluster = await createTestCluster({ functions, partitions: 16, replicas: 1 });
+  const { client } = cluster;
+  for (const key of keys) await client.get("order", key).set(["", 1]);
+  const left = keys.filter((key) => cluster.primaryOf("order", key) !== "node-3").sort();
+  cluster.crash("node-3");
+  await assert.rejects(collect(client.keys("order", { timeoutMs: 5_000 })), {
+    code: "unavailable",
+  });
+  const { missing } = await client.total("order", { partial: true });
+  assert.ok(missing.length > 0);
+  const listed = client.keys("order", { partial: true });
+  assert.deepEqual([await collect(listed), listed.missing], [left, missing]);
+  const matches = client.find("order", { amount: 1 }, { partial: true });
+  assert.deepEqual([await keysOf(matches), matches.missing], [left, missing]);
+  assert.deepEqual((await matches.page()).missing, missing);
+  assert.deepEqual((await nextOf(matches.watch())()).missing, missing);
 });
 
 for (const direct of [true, false]) {
-  test(`live searches follow what is left out, with direct: ${direct}`, async () => {
+  test(`a live search fails once it would leave out a key, or tells of it if partial, with direct: ${direct}`, async () => {
     await using cluster = await clusterWith({ a: ["x", 1] });
     const client = await cluster.connect({ direct });
-    const nextList = nextOf(client.find("order", { note: "x" }).watch());
-    const nextTotal = nextOf(client.total("order", { where: { note: "x" } }).watch());
+    const where = { amount: 1 };
+    const nextWhole = nextOf(client.find("order", where).watch());
+    const nextList = nextOf(client.find("order", where, { partial: true }).watch());
+    const nextTotal = nextOf(client.total("order", { where, partial: true }).watch());
     const first = await nextList();
-    for (const [note, count] of [
-      ["bad", 1],
-      ["y", undefined],
-      ["y".repeat(2_000), 1],
+    await nextWhole();
+    for (const [amount, count] of [
+      ["1", 1],
+      [2, undefined],
     ] as const) {
       await cluster.advance(2_000);
-      await client.get("order", "b").set([note, 1]);
+      await client.get("order", "b").set(["x", amount]);
       const list = await nextList();
       assert.deepEqual([list, list.leftOut?.count], [first, count]);
       await nextTotal(({ leftOut }) => leftOut?.count === count);
     }
+    await assert.rejects(nextWhole(), { code: "invalid_argument" });
   });
 }

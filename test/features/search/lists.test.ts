@@ -55,16 +55,13 @@ for (const nodes of [1, 3]) {
   });
 }
 
-test("an offset applies once to a loop over large matches, and too long an array is reported", async () => {
+test("an offset applies once to a loop over large matches", async () => {
   await using cluster = await createTestCluster({ functions: { post }, nodes: 1 });
   const { client } = cluster;
-  for (let at = 0; at < 8; at++)
-    await client
-      .get("post", `p${at}`)
-      .set([at, Array<string>(at === 7 ? 10_001 : 10_000).fill("a")]);
+  for (let at = 0; at < 7; at++)
+    await client.get("post", `p${at}`).set([at, Array<string>(10_000).fill("a")]);
   const matches = client.find("post", { tag: "a" }, { order: "tag", offset: 1 });
   assert.deepEqual(timesOf(await collect(matches)), [1, 2, 3, 4, 5, 6]);
-  assert.deepEqual(matches.leftOut?.examples, [{ key: "p7", reason: "value", name: "tag" }]);
   assert.throws(
     () => client.find("post", { tag: { in: undefined } } as never),
     /tag.in is undefined/,

@@ -17,6 +17,7 @@ const emptied = [
     [part]: undefined,
   })),
   { gte: undefined, lt: undefined },
+  { prefix: undefined, gte: "a" },
   { in: undefined, gte: "a" },
   { notIn: undefined, gte: "a" },
   { contains: undefined, gte: "a" },
@@ -69,12 +70,25 @@ test("handlers and tasks refuse such a condition too", async () => {
   assert.deepEqual((await cluster.taskEnd("drive", "a", id)).result, allRefused);
 });
 
+test("a prefix or a where that is undefined is refused", async () => {
+  const [none, refusal] = [
+    undefined as never,
+    { code: "invalid_argument", message: /is undefined/ },
+  ];
+  assert.throws(() => client.keys("file", { prefix: none }), refusal);
+  assert.throws(() => client.find("file", {}, { prefix: none }), refusal);
+  assert.throws(() => client.find("file", none), refusal);
+  assert.throws(() => client.total("file", { prefix: none }), refusal);
+  assert.throws(() => client.total("file", { where: none }), refusal);
+  await assert.rejects(client.holderOf("file", "path", "a", { prefix: none }), /prefix/);
+});
+
 test("an optional bound, an empty range and optional options still work", async () => {
   const count = async (...[where, options]: [object, object?]) =>
     (await collect(client.find("file", where, options))).length;
   assert.equal(await count({ path: { gte: "b", lt: undefined } }), 1);
   assert.equal(await count({ path: {} }), 2);
-  assert.equal(await count({}, { prefix: undefined, after: undefined }), 2);
+  assert.equal(await count({}, { after: undefined }), 2);
   assert.equal((await client.find("file", {}).page({ cursor: undefined })).items.length, 2);
-  assert.equal((await client.total("file", { where: undefined })).count, 2);
+  assert.equal((await client.total("file", { by: undefined })).count, 2);
 });

@@ -124,15 +124,15 @@ async function clusterWith(count: number, nodes = 3) {
   return cluster;
 }
 
-test("the results of a page name the values that the index cannot hold", async () => {
+test("the results of a page name the values that the index does not hold whole", async () => {
   await using cluster = await clusterWith(2);
-  await cluster.client.get("post", "p1").set(Number.MAX_VALUE);
+  await cluster.client.get("post", "p1").set("x".repeat(2_000) as never);
   const { items } = await cluster.client
     .find("post", {}, { order: "rank" })
     .page({ query: "likes" });
   assert.deepEqual(items, [
-    { key: "p1", result: 0, unindexed: ["rank"] },
     { key: "p0", result: 0 },
+    { key: "p1", result: 0, unindexed: ["rank"] },
   ]);
 });
 

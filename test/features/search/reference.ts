@@ -122,6 +122,8 @@ function holds(elements: readonly Scalar[], condition: Condition): boolean {
   if (condition === null || typeof condition !== "object") return elements.includes(condition);
   const { all = [], ...others } = condition;
   const hasAll = [all].flat().every((value) => elements.includes(value));
+  const excluded = [...("ne" in others ? [others["ne"]] : []), ...[others["notIn"] ?? []].flat()];
+  if (elements.some((value) => excluded.includes(value))) return false;
   return hasAll && elements.some((value) => meets(value, others));
 }
 

@@ -91,10 +91,8 @@ test("a long article is split once, and one beyond the limits is reported", asyn
   assert.deepEqual(new Set(mock.calls.map((call) => String(call.this).length)), new Set([2]));
   mock.restore();
 
-  await client.get("post", "p0").write("語".repeat(50_001));
-  await client.get("post", "p1").write("a".repeat(524_289));
-  const examples = ["p0", "p1"].map((key) => ({ key, reason: "value", name: "text" }));
-  assert.deepEqual(await page("w7"), { ...wanted, leftOut: { count: 2, examples } });
+  for (const text of ["語".repeat(50_001), "a".repeat(524_289)])
+    await assert.rejects(client.get("post", "p0").write(text), { code: "too_large" });
   assert.equal((await page("")).items.length, 5);
 });
 

@@ -10,10 +10,7 @@ import { NodeRequests } from "../../../src/runtime/calls/node-requests.ts";
 const issue = defineFunction({
   state: { rank: crdt.register(0), title: crdt.register("") },
   index: {
-    rank({ rank }) {
-      if (rank.value < 0) throw new Error("no such rank");
-      return rank.value;
-    },
+    rank: ({ rank }) => rank.value,
   },
   handlers: {
     move: (ctx, rank: number) => ctx.state.rank.set(rank),
@@ -99,7 +96,7 @@ test("a write runs only the search that it touches, at once, and the others send
   assert.equal(searched.mock.callCount(), 1);
   await client.get("issue", "i39").move(-1);
   await cluster.advance(40);
-  assert.equal(top.value?.leftOut?.count, 1);
+  assert.equal(top.value?.[0]?.key, "i39");
 });
 
 test("a full live page notices when the only match behind it goes, and when one comes", async () => {

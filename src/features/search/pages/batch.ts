@@ -254,12 +254,8 @@ function isMatching(
   const { opened, key } = request.address;
   if (opened?.isServed === true && opened.pending === 0 && isCurrent()) return true;
   const former = () => indexes.of(operation.function.name)?.rows.table.get(key);
-  try {
-    return matches(search, { key, ...valuesOf(draft!, operation.function, former, search.needs) });
-  } catch {
-    // The index meets the same error, and reports the key as left out.
-    return false;
-  }
+  const options = { former, names: search.needs, isWhole: true };
+  return matches(search, { key, ...valuesOf(draft!, operation.function, options) });
 }
 
 export function failureOf({ code, message, retryable, data }: LatticeError): KeyFailure {

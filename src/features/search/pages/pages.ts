@@ -76,6 +76,7 @@ export function findOf({ where, options }: SearchInput): SearchInput {
 function inputOf(query: FindQuery): object {
   const { where, prefix, order, descending, after, limit, offset, count, brief } = query;
   const options: Record<string, unknown> = { prefix, descending, limit, offset, count, brief };
+  if (query.partial) options["partial"] = true;
   if (order !== undefined) options["order"] = order;
   if (after !== undefined) options["after"] = after;
   return { type: "find", where, options };
@@ -143,7 +144,7 @@ export class Pages {
     const batch = query === undefined ? undefined : this.#batchOf(request, query, input);
     const origin = this.#originOf(search);
     const found = await this.#find(request, search, { cursor, count });
-    const { items: rows, hasMore, leftOut } = found;
+    const { items: rows, hasMore, leftOut, missing } = found;
     const { items, keyCount } = batch
       ? await this.#results(
           request,
@@ -159,6 +160,7 @@ export class Pages {
     if (last) page.cursor = await this.#cursorFor(request, cursorAfter(last, search));
     if (found.count !== undefined) page.count = found.count;
     if (leftOut) page.leftOut = leftOut;
+    if (missing) page.missing = missing;
     return page;
   }
 

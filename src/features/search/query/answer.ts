@@ -21,6 +21,8 @@ export interface Found {
   readonly overall?: readonly Subtotal[];
   /** The keys that the result leaves out. */
   readonly leftOut?: LeftOut;
+  /** The rows that the result lacks until their long texts have been read (`long-texts.ts`). */
+  readonly undecided?: readonly Row[];
 }
 
 interface Answer {
@@ -53,7 +55,12 @@ export function joined(query: FindQuery | TotalQuery, all: readonly Found[]): Fo
   const answer = answerTo(query);
   for (const { part } of all) answer.add(part);
   const leftOut = all.map((found) => found.leftOut).reduce(addLeftOut, undefined);
-  const found = { part: answer.result(), ...(leftOut && { leftOut }) };
+  const undecided = all.flatMap((found) => found.undecided ?? []);
+  const found = {
+    part: answer.result(),
+    ...(leftOut && { leftOut }),
+    ...(undecided.length > 0 && { undecided }),
+  };
   if (query.type === "find")
     return query.count
       ? { ...found, count: all.reduce((sum, { count }) => sum + count!, 0) }

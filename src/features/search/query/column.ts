@@ -1,9 +1,17 @@
 /** The rows of a table, sorted by one indexed value. A row with an array is there once per element. */
 import type { IndexValue } from "../../../definition/search.ts";
-import type { ValueType } from "./expected-types.ts";
 import { compareTypes } from "./order.ts";
-import { elementsOf, isArray, isWordList, plainCell, type Cell, type Entry } from "./row.ts";
+import {
+  elementsOf,
+  isArray,
+  isPlaceholder,
+  isWordList,
+  plainCell,
+  type Cell,
+  type Entry,
+} from "./row.ts";
 import { SortedList } from "./sorted-list.ts";
+import type { ValueType } from "./value-types.ts";
 
 const sampleOf = { boolean: false, number: 0, string: "" };
 
@@ -16,8 +24,10 @@ export interface Difference {
 export class Column {
   readonly name: string;
   readonly list = new SortedList<Entry>();
-  /** The rows that are in `list` under a substitute, because it cannot hold their true value. */
-  readonly unindexed = new SortedList<Entry>();
+  /** The rows that are in `list` under `null`, because their entry of the index has failed. */
+  readonly failed = new SortedList<Entry>();
+  /** The rows that are in `list` under the start of a long text. Here each is once, under `null`. */
+  readonly cut = new SortedList<Entry>();
   #arrayCount = 0;
   #hasWords = false;
 
@@ -43,7 +53,11 @@ export class Column {
     if (isSame(before, after)) return undefined;
     const difference = differenceOf(before, after);
     apply(this.list, entry, difference);
-    if (entry.unindexed?.includes(this.name)) apply(this.unindexed, entry, difference);
+    if (entry.unindexed?.includes(this.name)) {
+      if (before !== undefined)
+        (isPlaceholder(before) ? this.failed : this.cut).delete(null, entry);
+      if (after !== undefined) (isPlaceholder(after) ? this.failed : this.cut).add(null, entry);
+    }
     this.#arrayCount += Number(isArray(plainCell(after))) - Number(isArray(plainCell(before)));
     this.#hasWords ||= isWordList(after);
     return difference;

@@ -6,31 +6,47 @@ import {
   type Checked,
 } from "../../../definition/checks/options.ts";
 import type { IndexValue, Range } from "../../../definition/search.ts";
+import { limits } from "../../../model/limits.ts";
 import { shown } from "../../../model/shown.ts";
-import { expectedOfList, expectedOfRange, type ExpectedType } from "./expected-types.ts";
 import { bisect } from "../../../model/bisect.ts";
 import { withoutCase } from "./folding.ts";
 import { compareToPrefix, compareTypes, compareValues } from "./order.ts";
-import { isWordList, someElement, type Row } from "./row.ts";
+import { isWordList, someElement, type Cell, type Row } from "./row.ts";
+import { isNumeral, lookalikeOf, type BoundType } from "./value-types.ts";
 import { termsOf, wordLimits, type Term } from "./words.ts";
 
 /** An interval of values: returns 0 within it, a negative number before it, a positive one after. */
 export type Interval = (value: IndexValue) => number;
 
-/** A demand on one element of a value. `all` and `words` make several for the same name. */
+/**
+ * A demand on a value: one of its elements must meet it, and none may be excluded. `all` and `words` make
+ * several for the same name.
+ */
 export interface Condition {
   readonly name: string;
   readonly meets: (value: IndexValue) => boolean;
+  /** What `ne` and `notIn` list. */
+  readonly excluded?: ReadonlySet<IndexValue> | undefined;
   /** The distinct values that meet the condition, if it lists them. */
   readonly values: readonly IndexValue[] | undefined;
   /** The values that may meet the condition, as intervals that do not overlap. */
   readonly intervals: readonly Interval[];
   /** Whether the intervals also hold values that do not meet the condition, so each must be tested. */
   readonly isLoose?: boolean;
-  readonly expected: readonly ExpectedType[];
+  /** Whether the start of a long text, which is all that an index holds of it, cannot decide the condition. */
+  readonly needsWholeText?: boolean;
+  /** The type of the bounds, if the condition is a range. */
+  readonly boundType?: BoundType | undefined;
+  /** The values of another type that the condition would list, or exclude, if searches converted types. */
+  readonly lookalikes?: ReadonlySet<IndexValue> | undefined;
+  readonly excludedLookalikes?: ReadonlySet<IndexValue> | undefined;
+  /** The same for a range, if its bounds have lookalikes. The interval holds all that meet it. */
+  readonly lookalikeRange?: { readonly meets: Condition["meets"]; readonly interval: Interval };
   /** The typed word that the condition stands for, if the value holds words. */
   readonly term?: Term;
 }
+
+type Ends = Omit<Range<string | number>, "prefix"> & { readonly prefix?: string | undefined };
 
 const { searchTermsMax, searchTextLengthMax } = wordLimits;
 
@@ -77,13 +93,29 @@ export function isIndexValue(value: unknown): value is IndexValue {
   return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
 }
 
-export function isMet({ name, meets, intervals, term }: Condition, { values }: Row): boolean {
+export function isMet(condition: Condition, { values }: Row): boolean {
+  const { name, meets, intervals, term, excluded, excludedLookalikes } = condition;
   const cell = values[name];
-  if (term === undefined) return someElement(cell, meets);
+  if (term === undefined)
+    return someElement(cell, meets) && !hasAny(cell, excluded) && !hasAny(cell, excludedLookalikes);
   const words = isWordList(cell) ? cell.words : [];
   return intervals.some((interval) =>
     meets(words[bisect(words, (word) => interval(word) >= 0)] ?? null),
   );
+}
+
+/** Whether a row meets a condition, or would if one of them had the other's type. */
+export function mayBeMet(condition: Condition, row: Row): boolean {
+  const { name, meets, term, excluded, lookalikes, lookalikeRange } = condition;
+  if (term !== undefined) return isMet(condition, row);
+  const cell = row.values[name];
+  if (hasAny(cell, excluded)) return false;
+  if (someElement(cell, meets) || hasAny(cell, lookalikes)) return true;
+  return lookalikeRange !== undefined && someElement(cell, lookalikeRange.meets);
+}
+
+function hasAny(cell: Cell | undefined, values: ReadonlySet<IndexValue> | undefined): boolean {
+  return values !== undefined && someElement(cell, (value) => values.has(value));
 }
 
 /** @param wordNames the names of the indexed values that hold words */
@@ -118,7 +150,7 @@ function wordConditions(verb: string, name: string, wanted: unknown): readonly C
     );
     const meets = (value: IndexValue): boolean => intervals.some((each) => each(value) === 0);
     // Listed values would make the table keep a sorted view for each word that anyone types.
-    return { name, meets, values: undefined, intervals, expected: [], term };
+    return { name, meets, values: undefined, intervals, term };
   });
 }
 
@@ -136,8 +168,28 @@ function partsOf(where: string, name: string, wanted: object): readonly Conditio
 function oneOf(name: string, listed: readonly IndexValue[]): Condition {
   const set = new Set(listed);
   const values = [...set];
-  const expected = expectedOfList(name, values);
-  return { name, meets: (value) => set.has(value), values, intervals: values.map(only), expected };
+  return {
+    name,
+    meets: (value) => set.has(value),
+    values,
+    intervals: values.map(only),
+    needsWholeText: values.some(reachesCut),
+    lookalikes: lookalikesOf(set),
+  };
+}
+
+function lookalikesOf(values: ReadonlySet<IndexValue>): ReadonlySet<IndexValue> | undefined {
+  let lookalikes: Set<IndexValue> | undefined;
+  for (const value of values) {
+    const other = lookalikeOf(value);
+    if (other !== undefined && !values.has(other)) (lookalikes ??= new Set()).add(other);
+  }
+  return lookalikes;
+}
+
+/** Whether an operand is as long as the start of a long text, which may lack half of a surrogate pair. */
+function reachesCut(operand: IndexValue | undefined): boolean {
+  return typeof operand === "string" && operand.length >= limits.indexTextLengthMax - 1;
 }
 
 function conditionOf(
@@ -155,11 +207,44 @@ function conditionOf(
     !excluded.has(value) &&
     range(value) === 0 &&
     (!isLoose || withoutCase(value as string).includes(part));
-  if (listed !== undefined) return oneOf(name, listed.filter(meets));
+  const exclusion = excluded.size > 0 && { excluded, excludedLookalikes: lookalikesOf(excluded) };
   const gaps = [...excluded].sort(compareValues);
-  const bound = Object.values(ends).find((one) => one !== undefined);
-  const expected = bound === undefined ? expectedOfList(name, gaps) : expectedOfRange(name, bound);
-  return { name, meets, values: undefined, intervals: without(range, gaps), isLoose, expected };
+  const bounds = Object.values(ends).filter((one) => one !== undefined);
+  if (listed !== undefined) {
+    const some = oneOf(name, listed.filter(meets));
+    return { ...some, ...exclusion, needsWholeText: some.needsWholeText! || gaps.some(reachesCut) };
+  }
+  return {
+    name,
+    meets,
+    ...exclusion,
+    values: undefined,
+    intervals: without(range, gaps),
+    isLoose,
+    needsWholeText: isLoose || gaps.some(reachesCut) || bounds.some(reachesCut),
+    boundType: bounds.length === 0 ? undefined : (typeof bounds[0] as BoundType),
+    ...lookalikeRangeOf(where, ends, meets),
+  };
+}
+
+/** Strings that begin with a minus or a digit sort between these two. */
+const numerals = rangeOf("", { gte: "-", lt: ":" });
+
+function lookalikeRangeOf(
+  where: string,
+  ends: Ends,
+  meets: Condition["meets"],
+): Pick<Condition, "lookalikeRange"> {
+  const bounds = Object.entries(ends).filter(([, bound]) => bound !== undefined);
+  if (bounds.length === 0 || ends.prefix !== undefined) return {};
+  if (typeof bounds[0]![1] === "number") {
+    const asNumber = (value: IndexValue): boolean => isNumeral(value) && meets(Number(value));
+    return { lookalikeRange: { meets: asNumber, interval: numerals } };
+  }
+  if (!bounds.every(([, bound]) => isNumeral(bound))) return {};
+  const numbers = bounds.map(([end, bound]) => [end, Number(bound)] as const);
+  const interval = rangeOf(where, Object.fromEntries(numbers));
+  return { lookalikeRange: { meets: (value) => interval(value) === 0, interval } };
 }
 
 /** Cuts a range into the intervals before, between and behind some sorted values. */
@@ -172,7 +257,7 @@ function without(range: Interval, gaps: readonly IndexValue[]): readonly Interva
 }
 
 /** A range holds only values of the same type as its bounds. */
-function rangeOf(where: string, { gt, gte, lt, lte, prefix }: Range<string | number>): Interval {
+function rangeOf(where: string, { gt, gte, lt, lte, prefix }: Ends): Interval {
   const [one, ...others] = [gt, gte, lt, lte, prefix].filter((given) => given !== undefined);
   if (one === undefined) return everything;
   if (others.some((other) => typeof other !== typeof one)) {

@@ -5,10 +5,11 @@
  */
 import type { IndexValue, Range } from "../../../definition/search.ts";
 import { IntervalTree, type Ends, type IntervalNode } from "./interval-tree.ts";
-import { isNumeral, unusableValue } from "./left-out.ts";
+import { isUndecided, unusableValue } from "./left-out.ts";
 import { matches, type FindQuery, type TotalQuery } from "./query.ts";
 import { elementsOf, type Row } from "./row.ts";
 import { intervalsMax } from "./sources.ts";
+import { isNumeral, lookalikeOf } from "./value-types.ts";
 import type { Spelling } from "./words.ts";
 
 /** What one node's answer to a search depends on. */
@@ -77,7 +78,7 @@ export class SearchInterests<T extends SearchInterest> {
 }
 
 export function concerns({ query, until }: SearchInterest, row: Row): boolean {
-  if (unusableValue(query, row) !== undefined) return true;
+  if (unusableValue(query, row) !== undefined || isUndecided(query, row)) return true;
   if (!matches(query, row)) return false;
   if (query.type === "total" || query.count || row.unindexed) return true;
   const { after, compare } = query;
@@ -94,7 +95,8 @@ function descend<T>(fork: Fork<T>, name: Step["name"], row: Row, reached: Set<Br
     // A string with the last character in it can sort behind the interval of its prefix.
     const low = typeof value === "string" ? value.split(lastCharacter, 1)[0]! : value;
     fork.byInterval.collect([low, value], reached);
-    if (isNumeral(value)) fork.byInterval.collect(pointAt(Number(value)), reached);
+    const lookalike = typeof value === "string" ? lookalikeOf(value) : undefined;
+    if (lookalike !== undefined) fork.byInterval.collect(pointAt(lookalike), reached);
   }
 }
 
@@ -102,13 +104,16 @@ function descend<T>(fork: Fork<T>, name: Step["name"], row: Row, reached: Set<Br
 function pathOf({ conditions, where, prefix }: SearchInterest["query"]): readonly Step[] {
   const path: Step[] = [];
   if (prefix !== "") path.push({ name: undefined, id: prefix, intervals: [endsOf({ prefix })] });
-  for (const { name, values, term } of conditions) {
+  for (const { name, values, term, lookalikes = [] } of conditions) {
     // Each step goes through all elements of a row's value, so one for each name is enough.
     if (path.some((step) => step.name === name)) continue;
     const given = (where as Record<string, Range<string | number>>)[name]!;
     const isListed = values !== undefined && values.length <= intervalsMax;
+    // A row looks up the lookalikes of its own strings, so a step needs only those of other types.
+    const others = [...lookalikes].filter((value) => typeof value !== "string");
     const intervals =
-      term?.map(endsOfSpelling) ?? (isListed ? values.map(pointAt) : [endsOf(given)]);
+      term?.map(endsOfSpelling) ??
+      (isListed ? [...values, ...others].map(pointAt) : rangesOf(given));
     const step = { name, id: JSON.stringify(given), intervals };
     if (values?.length === 1) path.unshift(step);
     else path.push(step);
@@ -118,6 +123,17 @@ function pathOf({ conditions, where, prefix }: SearchInterest["query"]): readonl
 
 function pointAt(value: IndexValue): Ends {
   return [value, value];
+}
+
+/** The ends of a range, and those of the numbers that its bounds spell. */
+function rangesOf(range: Range<string | number>): Ends[] {
+  const { gt, gte, lt, lte } = range;
+  const [low, high] = [gt ?? gte, lt ?? lte];
+  if (!isNumeral(low ?? high)) return [endsOf(range)];
+  return [
+    endsOf(range),
+    [isNumeral(low) ? Number(low) : null, isNumeral(high) ? Number(high) : ""],
+  ];
 }
 
 function endsOfSpelling({ text, isPrefix }: Spelling): Ends {

@@ -1,9 +1,9 @@
-/** Tells which keys a search has to leave out although they may belong in its result. */
+/** Tells which keys may belong in the result of a search, although their rows do not show that. */
 import type { LeftOut, LeftOutKey } from "../../../definition/search.ts";
 import { compareTexts } from "./order.ts";
-import { isMet, type Condition } from "./conditions.ts";
+import { isMet, mayBeMet, type Condition } from "./conditions.ts";
 import type { Query } from "./query.ts";
-import { someElement, type Row } from "./row.ts";
+import { hasFailed, isCut, type Row } from "./row.ts";
 
 export const examplesMax = 5;
 
@@ -32,29 +32,39 @@ export function mergeGaps(gaps: readonly IndexGap[]): readonly IndexGap[] {
 
 /**
  * Says which of a row's values a search cannot use. Returns `undefined` if there is none, or if the
- * row's other values rule it out anyway.
+ * row's key or its other values rule it out anyway.
  */
 export function unusableValue(query: Query, row: Row): LeftOutKey | undefined {
+  if (!mayMatch(query, row)) return undefined;
   const { key, values, unindexed = [] } = row;
-  if (!key.startsWith(query.prefix)) return undefined;
-  const unmet = query.conditions.filter(
-    (condition) => !unindexed.includes(condition.name) && !isMet(condition, row),
+  const order = query.type === "find" ? query.order : undefined;
+  const name = unindexed.find(
+    (each) => (each === order || query.needs.includes(each)) && hasFailed(row, each),
   );
-  if (!unmet.every((condition) => isMetAsNumber(condition, row))) return undefined;
-  const name = unindexed.find((each) => query.needs.includes(each));
-  if (name !== undefined) return { key, reason: "value", name };
+  if (name !== undefined) return { key, reason: "index", name };
   const sum = query.type === "total" ? query.sum : undefined;
   if (sum !== undefined && typeof (values[sum] ?? 0) !== "number")
     return { key, reason: "type", name: sum };
-  return unmet[0] && { key, reason: "type", name: unmet[0].name };
+  const unmet = query.conditions.find((one) => !isUnknown(one, row) && !isMet(one, row));
+  return unmet && { key, reason: "type", name: unmet.name };
 }
 
-/** A word such as "none" is outside a range of numbers, but "7" is probably meant to be inside. */
-function isMetAsNumber({ name, values, meets, expected }: Condition, row: Row): boolean {
-  if (values !== undefined || expected[0]?.type !== "number") return false;
-  return someElement(row.values[name], (value) => isNumeral(value) && meets(Number(value)));
+/** Whether a search has to read a long text from a key's state, to know what the key adds to its result. */
+export function isUndecided(query: Query, row: Row): boolean {
+  return (
+    query.needsWhole.some((name) => isCut(row, name)) &&
+    mayMatch(query, row) &&
+    unusableValue(query, row) === undefined
+  );
 }
 
-export function isNumeral(value: unknown): boolean {
-  return typeof value === "string" && /^-?\d+(?:\.\d+)?$/.test(value);
+function mayMatch({ prefix, conditions }: Query, row: Row): boolean {
+  return (
+    row.key.startsWith(prefix) &&
+    conditions.every((one) => isUnknown(one, row) || mayBeMet(one, row))
+  );
+}
+
+function isUnknown({ name, needsWholeText }: Condition, row: Row): boolean {
+  return hasFailed(row, name) || (needsWholeText === true && isCut(row, name));
 }

@@ -9,9 +9,8 @@ import {
 } from "../../../definition/checks/options.ts";
 import { shown } from "../../../model/shown.ts";
 import { conditionsOf, isIndexValue, isMet, text, type Condition } from "./conditions.ts";
-import { expectedOfSum, type ExpectedType } from "./expected-types.ts";
 import { compareTexts, compareValues, type Compare } from "./order.ts";
-import { sortValue, type Row } from "./row.ts";
+import { isCut, sortValue, type Row } from "./row.ts";
 
 interface Filter {
   /** The conditions as they were given. */
@@ -21,6 +20,10 @@ interface Filter {
   readonly conditions: readonly Condition[];
   /** The names of the values that are compared, grouped by or added up. A match must have them. */
   readonly needs: readonly string[];
+  /** Those of `needs` for which the start of a long text is not enough. */
+  readonly needsWhole: readonly string[];
+  /** Whether the search may leave out keys and partitions, instead of failing. */
+  readonly partial: boolean;
 }
 
 export interface KeysQuery extends Filter {
@@ -48,14 +51,18 @@ export interface TotalQuery extends Filter {
   readonly type: "total";
   readonly by: string | undefined;
   readonly sum: string | undefined;
-  readonly partial: boolean;
 }
 
 export type Query = KeysQuery | FindQuery | TotalQuery;
 
-const shared = { prefix: { ...text, default: "" }, timeoutMs: undefined, signal: undefined };
-const limit = { ...integer(1), default: Number.MAX_SAFE_INTEGER };
 const flag = { ...boolean, default: false };
+const shared = {
+  prefix: { ...text, default: "" },
+  partial: flag,
+  timeoutMs: undefined,
+  signal: undefined,
+};
+const limit = { ...integer(1), default: Number.MAX_SAFE_INTEGER };
 const keysRules = { ...shared, after: { ...text, default: "" }, limit };
 const findRules = {
   ...shared,
@@ -67,7 +74,7 @@ const findRules = {
   count: flag,
   brief: flag,
 };
-const totalRules = { ...shared, where: undefined, by: text, sum: text, partial: flag };
+const totalRules = { ...shared, where: undefined, by: text, sum: text };
 
 /**
  * Validates and parses a search.
@@ -89,6 +96,7 @@ export function parseQuery(
       where: {},
       conditions: [],
       needs: [],
+      needsWhole: [],
       ...checkOptions(type, options, keysRules, "name, { prefix }"),
     };
   }
@@ -116,15 +124,11 @@ function checkNames(
   throw invalid(type, `${what}; it has ${names.join(", ")}`);
 }
 
-/** Returns the types that a search expects its indexed values to have. */
-export function expectedTypesOf(query: Query): readonly ExpectedType[] {
-  const sum = query.type === "total" && query.sum !== undefined ? [expectedOfSum(query.sum)] : [];
-  return [...query.conditions.flatMap(({ expected }) => expected), ...sum];
-}
-
-export function matches({ prefix, conditions, needs }: Filter, row: Row): boolean {
+/** Whether a row is known to match. One with a long text may match too (`left-out.ts`). */
+export function matches({ prefix, conditions, needs, needsWhole }: Filter, row: Row): boolean {
   const { key, unindexed } = row;
-  if (unindexed?.some((name) => needs.includes(name))) return false;
+  if (unindexed?.some((name) => (isCut(row, name) ? needsWhole : needs).includes(name)))
+    return false;
   for (const condition of conditions) if (!isMet(condition, row)) return false;
   return key.startsWith(prefix);
 }
@@ -145,7 +149,12 @@ function findOf(where: unknown, conditions: readonly Condition[], options: unkno
   const rising = rowOrder(checked.order);
   const compare: Compare<Row> = checked.descending ? (a, b) => rising(b, a) : rising;
   const needs = [...new Set(conditions.map(({ name }) => name))];
-  return { type: "find", where, conditions, needs, ...checked, compare, after };
+  const needsWhole = wholeTextsOf(conditions);
+  return { type: "find", where, conditions, needs, needsWhole, ...checked, compare, after };
+}
+
+function wholeTextsOf(conditions: readonly Condition[]): string[] {
+  return conditions.filter(({ needsWholeText }) => needsWholeText).map(({ name }) => name);
 }
 
 function isRow(value: unknown, order: string | undefined): value is Row {
@@ -160,5 +169,6 @@ function totalOf(where: unknown, conditions: readonly Condition[], options: unkn
   const checked = checkOptions("total", options, totalRules, "name, { by, sum }");
   const used = [checked.by, checked.sum, ...conditions.map(({ name }) => name)];
   const needs = [...new Set(used)].filter((name) => name !== undefined);
-  return { type: "total", where, conditions, needs, ...checked };
+  const needsWhole = [...wholeTextsOf(conditions), ...(checked.by ? [checked.by] : [])];
+  return { type: "total", where, conditions, needs, needsWhole, ...checked };
 }

@@ -34,6 +34,26 @@ export function isWordList(cell: Cell | undefined): cell is WordList {
   return typeof cell === "object" && cell !== null && !isArray(cell);
 }
 
+/** Whether a row holds only the start of a long text under this name. */
+export function isCut({ values, unindexed }: Row, name: string): boolean {
+  return unindexed?.includes(name) === true && !isPlaceholder(values[name]);
+}
+
+/** Whether the named entry of the index has thrown for a row, or has returned what cannot be indexed. */
+export function hasFailed({ values, unindexed }: Row, name: string): boolean {
+  return unindexed?.includes(name) === true && isPlaceholder(values[name]);
+}
+
+/** Returns a row for which all the named entries have failed. */
+export function unknownRow(key: string, names: readonly string[]): Row {
+  return { key, values: Object.fromEntries(names.map((name) => [name, null])), unindexed: names };
+}
+
+/** Whether a cell that is listed in `unindexed` holds nothing of its true value. */
+export function isPlaceholder(cell: Cell | undefined): boolean {
+  return cell === null || isWordList(cell);
+}
+
 /** Returns a cell with a word list as a plain array. */
 export function plainCell(cell: Cell = null): IndexValue | readonly IndexValue[] {
   return isWordList(cell) ? cell.words : cell;

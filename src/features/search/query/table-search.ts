@@ -8,11 +8,18 @@ import type { PartitionId } from "../../../model/ids.ts";
 import { checkGroupCount, joined, type Found } from "./answer.ts";
 import { everything } from "./conditions.ts";
 import type { IndexTable } from "./index-table.ts";
-import { examplesMax, unusableValue } from "./left-out.ts";
+import { examplesMax, isUndecided, unusableValue } from "./left-out.ts";
 import type { Page } from "./page.ts";
 import { matches, type FindQuery, type TotalQuery } from "./query.ts";
 import { rowOf, sortValue, weightOf, withoutWords, type Entry, type Row } from "./row.ts";
-import { intervalsMax, keysOf, sourcesOf, suspectsOf, type Source } from "./sources.ts";
+import {
+  intervalsMax,
+  keysOf,
+  longTextsOf,
+  sourcesOf,
+  suspectsOf,
+  type Source,
+} from "./sources.ts";
 import { lengthOf, Merge, spanOf, type List, type Span } from "./spans.ts";
 import { Sorted, stepRows, Totals, type Content, type View, type ViewRules } from "./view.ts";
 
@@ -46,12 +53,13 @@ interface Path {
 /**
  * Yields wherever the caller may pause and let the tables change.
  * @param tablesNow returns the tables to read. No key may have a row in two of them
- * @returns `undefined` for an offset, which several tables cannot skip between them
+ * @returns `undefined` for an offset that cannot be skipped here: between several tables, or among undecided rows
  */
 export function* searchTables(
   query: FindQuery | TotalQuery,
   tablesNow: () => readonly ScopedTable[],
 ): Generator<void, Found | undefined> {
+  const skips = query.type === "find" && query.offset > 0;
   const used = new Map<IndexTable, Set<View>>();
   const attempt = ({ table, scope }: ScopedTable): Found | undefined => {
     if (!used.has(table)) used.set(table, new Set());
@@ -60,8 +68,9 @@ export function* searchTables(
   try {
     for (;;) {
       const tables = tablesNow();
-      if (tables.length > 1 && query.type === "find" && query.offset > 0) return undefined;
+      if (skips && tables.length > 1) return undefined;
       const answers = tables.map(attempt);
+      if (skips && answers.some((found) => found?.undecided)) return undefined;
       if (answers.every((found) => found !== undefined))
         return answers.length === 1 ? answers[0] : joined(query, answers);
       for (const [table, views] of used) for (const view of views) yield* build(table, view);
@@ -106,7 +115,10 @@ class Attempt {
     const query = this.#query;
     const found = query.type === "find" ? this.#find(query) : this.#total(query);
     const leftOut = found && this.#leftOut();
-    return leftOut && (leftOut.count === 0 ? found : { ...found, leftOut });
+    const undecided = leftOut && this.#undecided();
+    if (undecided === undefined) return undefined;
+    const told = leftOut!.count === 0 ? found! : { ...found!, leftOut: leftOut! };
+    return undecided.length === 0 ? told : { ...told, undecided };
   }
 
   #find(query: FindQuery): Found | undefined {
@@ -238,15 +250,40 @@ class Attempt {
   /** Counts the rows that may match, but have a value that the search cannot use. */
   #leftOut(): LeftOut | undefined {
     const query = this.#query;
-    const candidates = suspectsOf(this.#table, query);
+    const candidates = suspectsOf(this.#table, query, this.#sources);
     if (candidates.length === 0) return { count: 0, examples: [] };
     const accepts = within(this.#scope, (entry) => unusableValue(query, entry) !== undefined);
-    const kind = query.type === "total" ? ["left out", query.by, query.sum] : ["left out"];
-    const list = this.#result(kind, new Sorted(undefined), { candidates, accepts })?.list;
+    const list = this.#oddRows("left out", undefined, { candidates, accepts });
     if (list === undefined) return undefined;
     const length = Math.min(list.size, examplesMax);
     const examples = Array.from({ length }, (_, at) => unusableValue(query, list.itemAt(at))!);
     return { count: list.size, examples };
+  }
+
+  /** Lists the rows that only their long texts can decide, in the order of the search. */
+  #undecided(): readonly Row[] | undefined {
+    const query = this.#query;
+    if (query.needsWhole.length === 0) return noRows;
+    const candidates = longTextsOf(this.#table, query, this.#sources);
+    if (candidates.length === 0) return noRows;
+    const accepts = within(this.#scope, (entry) => isUndecided(query, entry));
+    const order = query.type === "find" ? query.order : undefined;
+    const list = this.#oddRows("undecided", order, { candidates, accepts });
+    if (list === undefined) return undefined;
+    const rows = Array.from({ length: list.size }, (_, at) => rowOf(list.itemAt(at)));
+    return query.type === "find" && query.descending ? rows.reverse() : rows;
+  }
+
+  /** Returns a view of rows that are no plain matches. Which they are depends on all values that the search uses. */
+  #oddRows(
+    kind: string,
+    order: string | undefined,
+    rules: Pick<ViewRules<Sorted>, "candidates" | "accepts">,
+  ): List | undefined {
+    const query = this.#query;
+    const used = query.type === "find" ? [query.order] : [query.by, query.sum];
+    const names = [...query.needs, ...used.filter((name) => name !== undefined)];
+    return this.#result([kind, ...used], new Sorted(order), { ...rules, names })?.list;
   }
 
   /** Returns a view's content. Unless `rules` differ, it is made of the search's matches. */
@@ -289,8 +326,10 @@ function isSelective(source: Source): boolean {
 }
 
 const noValues = Object.freeze({});
+const noRows: readonly Row[] = [];
 
-function matchOf(entry: Entry, { brief, order }: FindQuery, hasWords: boolean): Row {
+/** Returns a row as the caller of a search gets it. */
+export function matchOf(entry: Row, { brief, order }: FindQuery, hasWords: boolean): Row {
   if (!brief) return hasWords ? withoutWords(entry) : rowOf(entry);
   return {
     key: entry.key,

@@ -4,7 +4,7 @@
  */
 import type { IndexValue } from "../../../definition/search.ts";
 import type { Interval } from "./conditions.ts";
-import { elementsOf, sortValue, weightOf, type Entry } from "./row.ts";
+import { elementsOf, sortValue, weightOf, type Entry, type Row } from "./row.ts";
 import { SortedList } from "./sorted-list.ts";
 import { spanOf, type List } from "./spans.ts";
 import { Sums } from "./sums.ts";
@@ -152,7 +152,7 @@ export class Totals implements Content {
     return this.groups.size * sizes.group;
   }
 
-  count({ values }: Entry, sign: number): void {
+  count({ values }: Row, sign: number): void {
     const amount = this.#sum === undefined ? 0 : values[this.#sum];
     const change = typeof amount === "number" ? sign * amount : 0;
     this.overall.add(null, sign, change);
