@@ -79,7 +79,7 @@ function creatorOn(adapter: DBAdapter, { options, schema, renames }: Site): DBAd
   return async (order) => {
     const { id, token } = order.data as Record<string, unknown>;
     const model = [...schema.models.values()].find(({ key }) => key === order.model);
-    if (id === undefined && model?.key === "user") await renames.check(model);
+    if (id === undefined && model !== undefined) await renames.check(model);
     const own = id === undefined && model?.key === "session" && sessionIdOf(options, token);
     return adapter.create(
       own ? { ...order, data: { ...order.data, id: own }, forceAllowId: true } : order,
@@ -127,21 +127,28 @@ function operationsOn(
     return { model, where, joins, likelyId: sessionIdOf(options, token) };
   }
   async function change(target: Target, what: Change, extent: "one" | "all" | "many") {
-    const { table, columns } = schema.model(target.model);
+    const model = schema.model(target.model);
+    const { table, columns } = model;
     const where = conditionsOf(columns, target.where);
     const { count, first } = await writes.change(table, where, what, extent);
+    if (count === 0) await renames.check(model);
     return { count, record: (first === undefined ? null : recordOf(columns, first)) as never };
   }
   function updateOf({ model }: Target, fields: unknown, amounts = {}): Change {
-    const { columns, defaults } = schema.model(model);
+    const { columns, defaults, nameNotes } = schema.model(model);
     const add = rowOf(columns, amounts) as Record<string, number>;
-    return { type: "update", set: rowOf(columns, fields), add, defaults };
+    return {
+      type: "update",
+      set: rowOf(columns, fields),
+      add,
+      defaults: { ...defaults, ...nameNotes },
+    };
   }
   const deletion = { type: "delete" } as const;
   return {
     async create({ model, data }) {
-      const { table, columns } = schema.model(model);
-      const row = newRowOf(columns, { id: crypto.randomUUID(), ...data });
+      const { table, columns, nameNotes } = schema.model(model);
+      const row = { ...newRowOf(columns, { id: crypto.randomUUID(), ...data }), ...nameNotes };
       await writes.create(table, row);
       return recordOf(columns, row) as typeof data;
     },

@@ -1,5 +1,5 @@
 /** Answers searches on a node, by the cheapest way that each allows. */
-import type { AnyFunction, Condition as OnIndex, LeftOut, QueryContext, Shape } from "latticework";
+import type { AnyFunction, Condition as OnIndex, QueryContext, Shape } from "latticework";
 import { creationsIn, markedOf, type Marked } from "./marks.ts";
 import type { rowIndex } from "./row-index.ts";
 import {
@@ -13,6 +13,7 @@ import {
   type Row,
   type Sample,
   type Search,
+  type Table,
 } from "./rows.ts";
 import { candidatesOf, claimOf, valueIn } from "./terms.ts";
 
@@ -37,8 +38,6 @@ const joinedCharactersMax = 300_000;
 
 /** All tables share one function, so a search that took its lock would make all commits take turns. */
 export const unlocked = { readFrom: "primary" } as const;
-
-export const leftOutAdvice = "some rows cannot be searched: latticework doctor says why";
 
 export class Finder {
   readonly #ctx: Reader;
@@ -110,7 +109,30 @@ export class Finder {
     return found;
   }
 
-  #byIndex(search: Search): Promise<Found> {
+  /** Returns the rows that have some unique values, claimed or not. It may stop once it has found two. */
+  async allWith(search: Search): Promise<Found> {
+    const rows: Row[] = [];
+    let cursor: string | null = null;
+    do {
+      const found: Found = await this.#page({ ...search, cursor }, candidatesOf(search), {
+        limit: pageRowsMax,
+      });
+      rows.push(...found.rows);
+      ({ cursor } = found);
+    } while (cursor !== null && rows.length < 2);
+    return { rows, cursor: null };
+  }
+
+  async #byIndex(search: Search): Promise<Found> {
+    const { table, where, shortcuts } = search;
+    const unique = table.unique.find((fields) =>
+      fields.every((field) => (valueIn(where, field) ?? null) !== null),
+    );
+    if (unique !== undefined && shortcuts?.count !== true) {
+      const found = await this.allWith(search);
+      if (found.rows.length < 2) return found;
+      this.#ctx.fail("failed_precondition", sharedValue(table, unique, found.rows));
+    }
     if (search.shortcuts) return this.#byMarks(search);
     return this.#page(search, candidatesOf(search), { limit: pageRowsMax });
   }
@@ -140,7 +162,6 @@ export class Finder {
     const page = await this.#ctx
       .find(this.#rows, candidates, { ...options, ...unlocked })
       .page({ query: "read", input: where, cursor });
-    this.#checkWhole(page);
     const found = page.items.filter(({ result }) => result !== null);
     const keys = found.map(({ key }) => key);
     // A transaction reads the rows again, to lock them and to see its own changes.
@@ -151,14 +172,21 @@ export class Finder {
   }
 
   async #count(where: Candidates): Promise<number> {
-    const total = await this.#ctx.total(this.#rows, { where, ...unlocked });
-    this.#checkWhole(total);
-    return total.count;
+    return (await this.#ctx.total(this.#rows, { where, ...unlocked })).count;
   }
+}
 
-  #checkWhole({ leftOut }: { readonly leftOut?: LeftOut }): void {
-    if (leftOut !== undefined) this.#ctx.fail("failed_precondition", leftOutAdvice);
-  }
+/** Says that rows which are older than a unique constraint violate it. It quotes no value, which may be secret. */
+export function sharedValue(
+  { model }: Table,
+  fields: readonly string[],
+  rows: readonly Row[],
+): string {
+  const ids = rows
+    .slice(0, 2)
+    .map(({ id }) => JSON.stringify(id))
+    .join(" and ");
+  return `the ${model} rows ${ids} have the same ${fields.join(" and ")}, which is unique: change or delete one of them by its id`;
 }
 
 /** The conditions on the index that say more than the table's name. A node reads least if there is only one. */

@@ -12,16 +12,18 @@ import {
   type Shape,
 } from "latticework";
 import { matches } from "./conditions.ts";
-import { Finder, leftOutAdvice, unlocked, type Reader } from "./finder.ts";
+import { Finder, sharedValue, unlocked, type Reader } from "./finder.ts";
 import { applyOnDelete, type Referrers } from "./on-delete.ts";
 import { emailMark, idMark, profileOf, type AuthUser } from "./profile.ts";
 import { rowIndex } from "./row-index.ts";
 import {
   changed,
   digestOf,
+  equals,
   hashOf,
   keyOf,
   missingParent,
+  plainName,
   type Change,
   type Condition,
   type Found,
@@ -87,8 +89,11 @@ const authRow = define({
       }
       if (old !== null && row["id"] !== old["id"])
         ctx.fail("invalid_argument", `the id of a ${table.model} cannot change`);
-      for (const fields of table.unique)
+      const before = old && { table: ctx.state.table.value, row: old };
+      for (const fields of table.unique) {
         await ctx.claim(...claimOf(table, fields, (field) => row[field]));
+        await checkOlderRows(ctx, fields, { table, row }, before);
+      }
       ctx.state.table.set(table);
       ctx.state.row.set(row);
       const at = expiryOf(table, row);
@@ -166,6 +171,31 @@ const authStore = define({
   },
 });
 
+/** Whether Better Auth has always had this constraint, so that every row has its claim: an address, or a token. */
+function isBuiltIn({ profile }: Table, fields: readonly string[]): boolean {
+  return fields.length === 1 && (fields[0] === profile?.[1] || plainName(fields[0]!) === "token");
+}
+
+/** Refuses a unique value that a row has which is older than the constraint, and so has not claimed it. */
+async function checkOlderRows(
+  ctx: Reader,
+  fields: readonly string[],
+  { table, row }: { readonly table: Table; readonly row: Row },
+  before: { readonly table: Table | null; readonly row: Row } | null,
+): Promise<void> {
+  if (isBuiltIn(table, fields)) return;
+  const where = fields.map((field) => equals(field, row[field] ?? null));
+  const isKept = before !== null && matches(before.row, where);
+  const wasUnique = before?.table?.unique.some((one) => String(one) === String(fields)) === true;
+  if ((isKept && wasUnique) || where.some(({ value }) => value === null)) return;
+  const finder = new Finder(ctx, authRow, { isInTransaction: false });
+  const { rows } = await finder.allWith({ table, where, cursor: null });
+  const other = rows.find(({ id }) => id !== row["id"]);
+  if (other === undefined) return;
+  if (isKept) ctx.fail("failed_precondition", sharedValue(table, fields, [row, other]));
+  ctx.fail("already_exists", `another ${table.model} has this ${fields.join(" and ")}`);
+}
+
 /** Refuses every authenticated client but the web server. A node's own calls have no principal. */
 function checkCaller({ caller: { principal = authServer.id }, fail }: Reader): void {
   if (principal !== authServer.id)
@@ -240,8 +270,6 @@ export async function userOf(
   const page = await ctx
     .find(authRow, { user: (isId ? idMark : emailMark)(text) }, { limit: 1, ...unlocked })
     .page({ query: "profile" });
-  if (page.items.length === 0 && page.leftOut)
-    throw new LatticeError("failed_precondition", leftOutAdvice);
   return page.items[0]?.result ?? null;
 }
 

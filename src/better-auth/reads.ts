@@ -1,7 +1,7 @@
 /** Serves Better Auth's reads from a `Store`. It does itself what the nodes have not done of a search's shortcuts. */
 import { compareTexts } from "./conditions.ts";
 import { isCreationField } from "./marks.ts";
-import type { Renames } from "./renames.ts";
+import { checkNames, type Renames } from "./renames.ts";
 import {
   joinedSearch,
   pageRowsMax,
@@ -42,9 +42,8 @@ export class Reads {
   }
 
   async count(model: Model, where: readonly Condition[]): Promise<number> {
-    const count = await this.#store.count(model.table, where);
-    if (count === 0) await this.#renames.check(model);
-    return count;
+    await this.#renames.check(model);
+    return this.#store.count(model.table, where);
   }
 
   /** @param brought all the pages that are needed, if they have come with a join */
@@ -95,7 +94,10 @@ async function windowIn(pages: AsyncIterable<Found> | Iterable<Found>, read: Rea
   for await (const { rows, joined, ...page } of pages) {
     skipped ??= page.skipped;
     start = read.offset - (skipped ?? 0);
-    for (const row of rows) found.push({ row, record: recordOf(read.model.columns, row), joined });
+    for (const row of rows) {
+      checkNames(read.model, row);
+      found.push({ row, record: recordOf(read.model.columns, row), joined });
+    }
     if ((skipped !== undefined || read.takesAny) && found.length >= start + read.limit) break;
   }
   const { field, descending } = orderOf(read);

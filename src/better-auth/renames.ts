@@ -1,14 +1,15 @@
 /**
  * Rows are stored under the names of their table and fields, so other names in the options hide them.
- * SQL would complain of a missing table. Here, the web server compares its schema with the stored rows
- * once, before it acts on finding nothing. A lookup that finds its row never waits for this.
+ * SQL would complain of a missing table or column. Here, the web server checks each row that it reads. It also
+ * compares its schema with the newest row of each table, once, before it counts, creates a row, or acts on finding
+ * nothing. A lookup that finds its row never waits for that.
  *
  * A cluster may also hold a set of tables for each tenant. So users in a table of another name count as
  * hidden only if that table belongs to this set: its name follows from those of the set's other tables, or the set
  * has sessions or accounts but no users. Any other set whose names have all changed looks like a new one, and gets a warning.
  */
 import { LatticeError } from "latticework";
-import { equals, plainName, sampleCountMax, type Sample } from "./rows.ts";
+import { equals, nameNoteOf, plainName, sampleCountMax, type Row, type Sample } from "./rows.ts";
 import type { Model, Schema } from "./schema.ts";
 import type { Door } from "./store.ts";
 import { warn } from "./warn.ts";
@@ -16,33 +17,33 @@ import { warn } from "./warn.ts";
 export class Renames {
   readonly #door: Door;
   readonly #schema: Schema;
-  /** Why the users are hidden, if they are. */
-  #hidden: Promise<string | undefined> | undefined;
+  #changes: Promise<readonly NameChange[]> | undefined;
 
   constructor(door: Door, schema: Schema) {
     this.#door = door;
     this.#schema = schema;
   }
 
-  /** @throws LatticeError `failed_precondition` for hidden users, whose addresses anybody could take */
-  async check({ key }: Model): Promise<void> {
-    const why = await (this.#hidden ??= this.#compare()).catch((error: unknown) => {
-      this.#hidden = undefined;
+  /** @throws LatticeError `failed_precondition` if rows or fields of this table are hidden */
+  async check(model: Model): Promise<void> {
+    const changes = await (this.#changes ??= this.#compare()).catch((error: unknown) => {
+      this.#changes = undefined;
       throw error;
     });
-    if (why === undefined || key !== "user") return;
-    // The next check looks again, since the users may have been copied by then.
-    this.#hidden = undefined;
-    throw new LatticeError("failed_precondition", why);
+    const change = changes.find((one) => one.model === model && one.isSure);
+    if (change === undefined) return;
+    // The next check looks again, since the rows may have been copied by then.
+    this.#changes = undefined;
+    throw new LatticeError("failed_precondition", change.why);
   }
 
-  async #compare(): Promise<string | undefined> {
+  async #compare(): Promise<readonly NameChange[]> {
     let changes = changesOf(this.#schema, await this.#samples());
     // Tables are sampled one by one, so a rival's first sign-up may show its session but not its user.
-    if (changes.some(({ hidesUsers }) => hidesUsers))
+    if (changes.some(({ isSure }) => isSure))
       changes = changesOf(this.#schema, await this.#samples());
-    for (const { why, hidesUsers } of changes) if (!hidesUsers) warn(why);
-    return changes.find(({ hidesUsers }) => hidesUsers)?.why;
+    for (const { why, isSure } of changes) if (!isSure) warn(why);
+    return changes;
   }
 
   async #samples(): Promise<readonly Sample[]> {
@@ -56,12 +57,29 @@ export class Renames {
   }
 }
 
-interface NameChange {
-  readonly why: string;
-  readonly hidesUsers: boolean;
+/**
+ * Refuses a row that holds a field under an earlier name, because the field would read as its default.
+ * @param names the only fields that matter, if not all do
+ * @throws LatticeError `failed_precondition`
+ */
+export function checkNames(model: Model, row: Row, names?: readonly string[]): void {
+  const how = renamedField(model, Object.keys(row), names);
+  if (how !== undefined) throw new LatticeError("failed_precondition", storedAs(model, how));
 }
 
-const advice = `Change the name back, or see "Change the schema" in docs/better-auth.md`;
+interface NameChange {
+  readonly model: Model;
+  readonly why: string;
+  /** Whether the rows cannot be another tenant's, or another plug-in's. */
+  readonly isSure: boolean;
+}
+
+const advice = `Change the name back, or copy the data: see "Change the schema" in docs/better-auth.md`;
+const coreKeys = ["user", "session", "account", "verification"];
+
+function storedAs({ key }: Model, how: string): string {
+  return `Better Auth's ${key} rows are stored ${how}. ${advice}`;
+}
 
 function changesOf(schema: Schema, tables: readonly Sample[]): NameChange[] {
   const { models } = schema;
@@ -77,23 +95,26 @@ function changesOf(schema: Schema, tables: readonly Sample[]): NameChange[] {
   const hasRowsOfUsers = (fieldsOf(account) ?? fieldsOf(modelOf("session"))) !== undefined;
 
   return [...models].flatMap(([name, model]): NameChange[] => {
-    const stored = (how: string, hidesUsers: boolean) => [
-      { why: `Better Auth's ${model.key} rows are stored ${how}. ${advice}`, hidesUsers },
-    ];
+    const stored = (how: string, isSure = true) => [{ model, why: storedAs(model, how), isSure }];
     const under = (former: string) => `under the modelName "${former}", not "${name}"`;
     const fields = fieldsOf(model);
     if (fields) {
-      const how = renamedField(model, fields);
-      return how ? stored(how, model === user && !hasAddress(model, fields)) : [];
+      const how = renamedField(model, fields) ?? missingAddress(model, fields);
+      return how ? stored(how) : [];
     }
     const strangers = strangersLike(model);
     const former = formerNamesOf(model, schema).find((one) => strangers.includes(one));
-    if (former !== undefined) return stored(under(former), model === user);
-    if (!hasOtherUsers) return strangers.length > 0 ? stored(under(strangers[0]!), false) : [];
+    if (former !== undefined) return stored(under(former));
+    if (!hasOtherUsers) {
+      const isOwn = (other: string) => other === model.key || coreKeys.includes(model.key);
+      return strangers
+        .slice(0, 1)
+        .flatMap((other) => stored(under(other), isOwn(other) && fieldsOf(user) !== undefined));
+    }
     if (model !== user) return [];
-    if (!hasRowsOfUsers) return [{ why: secondSet(name), hidesUsers: false }];
+    if (!hasRowsOfUsers) return [{ model, why: secondSet(name), isSure: false }];
     const isKnown = otherUsers.length === 1 && !isPartial;
-    return stored(isKnown ? under(otherUsers[0]!) : `under another modelName, not "${name}"`, true);
+    return stored(isKnown ? under(otherUsers[0]!) : `under another modelName, not "${name}"`);
   });
 }
 
@@ -119,8 +140,9 @@ function formerNamesOf({ key }: Model, { models }: Schema): string[] {
   });
 }
 
-function hasAddress({ table }: Model, fields: readonly string[] = []): boolean {
-  return fields.includes(table.profile![1]!);
+function missingAddress({ table }: Model, fields: readonly string[]): string | undefined {
+  const email = table.profile?.[1];
+  return email === undefined || fields.includes(email) ? undefined : `without the field "${email}"`;
 }
 
 function isLike({ model: name, fields, isUser }: Sample, { key, columns }: Model): boolean {
@@ -133,13 +155,20 @@ function isLike({ model: name, fields, isUser }: Sample, { key, columns }: Model
   return name === key || (demanded.length > 1 && demanded.every(isStored));
 }
 
-function renamedField(model: Model, fields: readonly string[]): string | undefined {
-  const strangers = fields.filter((field) => !model.columns.has(field));
-  for (const [name, { key }] of model.columns) {
+function renamedField(
+  { columns }: Model,
+  fields: readonly string[],
+  names: Iterable<string> = columns.keys(),
+): string | undefined {
+  for (const name of names) {
     if (fields.includes(name)) continue;
-    const former = strangers.find((field) => isAlike(field, name, key));
+    const { key } = columns.get(name)!;
+    const former = fields.find(
+      (field) =>
+        !columns.has(field) &&
+        (isAlike(field, name, key) || fields.includes(nameNoteOf(key, field))),
+    );
     if (former !== undefined) return `with the field "${former}", not "${name}"`;
-    if (model.key === "user" && key === "email") return `without the field "${name}"`;
   }
   return undefined;
 }

@@ -178,6 +178,14 @@ export function dateListName(field: string): string {
   return `(dates) ${field}`;
 }
 
+/**
+ * The name of a field that a row has only to say under which name it stores another. It is needed where
+ * the stored name does not resemble the field's `key` in Better Auth.
+ */
+export function nameNoteOf(key: string, name: string): string {
+  return `(name) ${key} ${name}`;
+}
+
 /** The row after a change, or `null` if it is deleted. */
 export function changed(row: Row | null, change: Change): Row | null {
   if (change.type !== "update") return change.type === "create" ? change.row : null;

@@ -2,7 +2,7 @@
 import type { BetterAuthOptions } from "better-auth";
 import type { BetterAuthDBSchema, DBFieldAttribute } from "better-auth/db";
 import { profileFields } from "./profile.ts";
-import type { Reference, Row, Table } from "./rows.ts";
+import { nameNoteOf, plainName, type Reference, type Row, type Table } from "./rows.ts";
 import { fieldOf, type Column, type Columns } from "./values.ts";
 
 export interface Model {
@@ -12,6 +12,8 @@ export interface Model {
   readonly columns: Columns;
   /** The fields that have a value in rows that are older than they. */
   readonly defaults: Row;
+  /** The fields that each row gets, so that a later change of a name is noticed (`nameNoteOf`). */
+  readonly nameNotes: Row;
   /** The field that says when a row was created. Not every table has it. */
   readonly creationField: string;
 }
@@ -32,11 +34,15 @@ export class Schema {
         ([field, attributes]) => [nameOf(schema, key, field), columnOf(field, attributes)] as const,
       );
       const defaults = columns.map(([name, { fallback }]) => [name, fallback] as const);
+      const mapped = columns.filter(([name, { key }]) => plainName(name) !== plainName(key));
       this.models.set(table.model, {
         key,
         table,
         columns: new Map(columns),
         defaults: Object.fromEntries(defaults.filter(([, value]) => value !== null)),
+        nameNotes: Object.fromEntries(
+          mapped.map(([name, { key }]) => [nameNoteOf(key, name), true]),
+        ),
         creationField: nameOf(schema, key, "createdAt"),
       });
     }

@@ -1,6 +1,7 @@
 /** Serves Better Auth's writes from a `Store`, with the foreign keys that a SQL database would have. */
 import type { Written } from "./functions.ts";
 import { applyOnDelete } from "./on-delete.ts";
+import { checkNames } from "./renames.ts";
 import { equals, type Change, type Condition, type Row, type Search, type Table } from "./rows.ts";
 import type { Schema } from "./schema.ts";
 import type { Order, Store } from "./store.ts";
@@ -32,7 +33,10 @@ export class Writes {
     const parents = await this.#parentsOf(table, change.type === "update" ? change.set : {});
     const order = { table, where, change, parents };
     let [count, first]: [number, Row | undefined] = [0, undefined];
+    // An update would store defaults in place of hidden values. A deletion depends only on its conditions.
+    const names = change.type === "delete" ? where.map(({ field }) => field) : undefined;
     for await (const { rows } of this.#store.find(table, where)) {
+      for (const row of rows) checkNames(this.#schema.model(table.model), row, names);
       for (let at = 0; at < rows.length;) {
         // Only a row that is written alone comes back.
         const end = extent === "many" || count > 0 ? rows.length : at + 1;

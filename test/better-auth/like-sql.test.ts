@@ -131,7 +131,6 @@ test("other names never hide users silently", async (t) => {
   const { cluster, signUp } = await open(t, {
     user: { modelName: "people", fields: { name: "title" } },
   });
-  const warned = t.mock.method(console, "warn", () => undefined);
   const { user } = await signUp("ann");
   const siteWith = (options: BetterAuthOptions) =>
     betterAuth({
@@ -161,8 +160,7 @@ test("other names never hide users silently", async (t) => {
     await adapter.findOne({ model: "user", where: [{ field: "id", value: "x" }] }),
     null,
   );
-  assert.equal(warned.mock.callCount(), 1);
-  assert.match(warned.mock.calls[0]!.arguments[0] as string, /"session", not "logins"/);
+  await assert.rejects(adapter.count({ model: "session" }), /"session", not "logins"/);
 });
 
 for (const user of [{}, { modelName: "people", fields: { name: "nick", email: "address" } }]) {

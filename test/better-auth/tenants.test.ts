@@ -46,12 +46,12 @@ test("each tenant gets its first user, with one warning, and later ones without 
 });
 
 test("a table that one tenant has renamed is noticed, under its own former name", async (t) => {
-  const { warnings, siteOf } = await openService(t);
+  const { siteOf } = await openService(t);
   for (const pattern of ["east_*", "north_*", "south_*"]) await siteOf(pattern).signUp();
   const hidden = /under the modelName "north_user", not "people"/;
   await assert.rejects(siteOf("north_*", { user: "people" }).addUser(), hidden);
-  await siteOf("north_*", { account: "logins" }).addUser("bob");
-  assert.match(warnings.at(-1)!, /under the modelName "north_account", not "logins"/);
+  const signUp = siteOf("north_*", { account: "logins" }).signUp("bob");
+  await assert.rejects(signUp, /under the modelName "north_account", not "logins"/);
 });
 
 test("users without accounts and sessions are not hidden by another name either", async (t) => {
