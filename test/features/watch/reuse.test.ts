@@ -256,7 +256,7 @@ test("a sync includes a change below a reused result, and runs nothing else", as
 test("results beyond a node's bound run again, and all are freed with their watch", async () => {
   await using stage = await statusPages();
   const { cluster, client, featureAt } = stage;
-  const heapBytesMax = 1_000_000;
+  const heapBytesMax = 2_000_000;
   Object.assign(cluster.node("a").parts.foundation.platform, { heapBytesMax });
   const screen = await stage.show(client.get("page", "p").watch("many", monitors(100)));
   const { kept } = featureAt("a").nested;
@@ -266,11 +266,29 @@ test("results beyond a node's bound run again, and all are freed with their watc
     assert.ok(kept.bytes <= heapBytesMax / 16);
   }
   assert.deepEqual([screen.last()![0], screen.last()![99]], [1, 2]);
-  await cluster.sleep(60_000);
-  await stage.show(client.get("page", "other").watch("many", ["x", "y"]));
-  assert.deepEqual(await stage.runsOfBeat("x"), ["x"], "old results make room");
   await cluster.settled(client.close());
   await cluster.until("all is freed", () => kept.bytes === 0);
+});
+
+test("results that never fit take no more room than those that do, and old ones make room", async () => {
+  await using stage = await statusPages();
+  const { cluster, client, featureAt } = stage;
+  Object.assign(cluster.node("a").parts.foundation.platform, { heapBytesMax: 2_000_000 });
+  const { nested } = featureAt("a");
+  const plan = nested.plan.bind(nested);
+  const tags = new Set<unknown>();
+  nested.plan = async (...call) => {
+    const queries = await plan(...call);
+    for (const query of queries) if (query.type === "run" && query.keep) tags.add(query.tag);
+    return queries;
+  };
+  await stage.show(client.get("page", "few").watch("padded", monitors(10)));
+  await cluster.sleep(60_000);
+  await stage.show(client.get("page", "other").watch("padded", ["x", "y"]));
+  assert.deepEqual(await stage.runsOfBeat("x"), ["x"]);
+  for (const key of ["p", "q", "r"])
+    await stage.show(client.get("page", key).watch("padded", monitors(100)));
+  assert.ok(tags.size < 60, `${tags.size} tags`);
 });
 
 slowTest("a key that many nested queries read counts once toward the limit of reads", async () => {

@@ -3,10 +3,14 @@ import type { NodePlatform } from "../../../platform/platform.ts";
 import { hostOf, seriesOf, type ReadTag } from "./read-tags.ts";
 import { reuseMs } from "./read-tree.ts";
 
-/** The share of a node's heap that kept results may take. */
+/** The share of a node's heap that kept results and their tags may take. */
 const heapShare = 1 / 16;
-/** The heap to set aside for a result or a scope besides its content, which covers the host's part too. */
-const overheadBytes = 1_024;
+/** The part of that share up to which new tags are made. The rest is left for their results. */
+const tagsShare = 7 / 8;
+/** The heap that a nested query takes for having a tag of its own, also on its host and where it reads. */
+const tagBytes = 2_048;
+/** The heap that a scope takes besides its name. */
+const scopeBytes = 512;
 
 export interface KeptResult {
   readonly tag: ReadTag;
@@ -53,13 +57,26 @@ export class KeptResults {
     return [...(this.#bySeries.get(seriesKeyOf(tag)) ?? [])];
   }
 
+  /** Sets room aside for the tag of a nested query, and returns false if there is none. */
+  reserve(): boolean {
+    if (!this.#hasRoom(tagBytes, tagsShare)) return false;
+    this.#bytes += tagBytes;
+    return true;
+  }
+
+  /** Drops the result of a tag that is no longer in use, if it has one, and frees the tag's room. */
+  release(tag: ReadTag): void {
+    this.delete(tag);
+    this.#bytes -= tagBytes;
+  }
+
   /**
-   * Whether one more result fits. Only results that are too old to be reused make room. Evicting
+   * Whether so many more bytes fit. Only results that are too old to be reused make room. Evicting
    * others would leave a page that is larger than the bound with nothing to reuse.
    */
-  hasRoom(contentBytes = 0): boolean {
+  #hasRoom(bytes: number, share: number): boolean {
     const { clock, heapBytesMax } = this.#platform;
-    const most = heapBytesMax * heapShare - 2 * overheadBytes - contentBytes;
+    const most = heapBytesMax * heapShare * share - bytes;
     if (this.#bytes <= most) return true;
     for (const { tag, keptAt } of this.#byTag.values()) {
       if (this.#bytes <= most || clock.now() < keptAt + reuseMs.any) break;
@@ -68,11 +85,11 @@ export class KeptResults {
     return this.#bytes <= most;
   }
 
-  /** Replaces the result of a call, and returns false if the new one does not fit. */
-  set(name: string, key: string, { tag, value }: KeptResult): boolean {
+  /** Replaces the result of a call. If the new one does not fit, the call has none. */
+  set(name: string, key: string, { tag, value }: KeptResult): void {
     const former = this.of(name)?.get(key);
     if (former !== undefined) this.delete(former.tag);
-    if (!this.hasRoom(textBytes(name) + textBytes(key) + value.length)) return false;
+    if (!this.#hasRoom(scopeBytes + textBytes(name) + textBytes(key) + value.length, 1)) return;
     let scope = this.#scopes.get(name);
     if (scope === undefined) {
       this.#scopes.set(name, (scope = { name, entries: new Map() }));
@@ -86,7 +103,6 @@ export class KeptResults {
     const series = seriesKeyOf(tag);
     this.#bySeries.set(series, (this.#bySeries.get(series) ?? new Set<ReadTag>()).add(tag));
     this.#bytes += bytesOfEntry(entry);
-    return true;
   }
 
   delete(tag: ReadTag): void {
@@ -111,11 +127,11 @@ function seriesKeyOf(tag: ReadTag): string {
 }
 
 function bytesOfScope({ name }: Scope): number {
-  return overheadBytes + textBytes(name);
+  return scopeBytes + textBytes(name);
 }
 
 function bytesOfEntry({ key, value }: Entry): number {
-  return overheadBytes + textBytes(key) + value.length;
+  return textBytes(key) + value.length;
 }
 
 function textBytes(text: string): number {

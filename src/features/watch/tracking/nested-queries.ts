@@ -130,18 +130,19 @@ export class NestedQueries {
     const caller = call.metadata.readTag;
     const { operations } = this.#runtime.registry.find(call.functionName);
     const isTransaction = operations.get(call.operation)?.isTransaction === true;
-    if (!this.kept.hasRoom())
+    if (!this.kept.reserve())
       return { type: "run", tag: isTransaction ? sealedTagBelow(caller) : caller };
     const name = `${this.#prefix}.${(++this.#count).toString(36)}`;
     const tag = isTransaction ? sealedTagBelow(caller, name) : tagBelow(caller, name);
+    let isHeld = true;
+    this.#interests.hold(tag, () => {
+      isHeld = false;
+      this.kept.release(tag);
+    });
     const keep = (value: Uint8Array): void => {
-      if (this.kept.set(scope, key, { tag, value })) this.#holdResult(tag);
+      if (isHeld) this.kept.set(scope, key, { tag, value });
     };
     return { type: "run", tag, keep };
-  }
-
-  #holdResult(tag: ReadTag): void {
-    this.#interests.hold(tag, () => this.kept.delete(tag));
   }
 }
 

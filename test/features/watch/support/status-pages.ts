@@ -33,6 +33,7 @@ const ledger = defineFunction({
     clock: (ctx) => counted(ctx.key, ctx.now()),
     signed: (ctx) => counted(ctx.key, `${ctx.state.beats.value} for ${ctx.caller.principal}`),
     needed: (ctx) => counted(ctx.key, ctx.state.beats.value) || ctx.fail("not_found", "no beat"),
+    padded: (ctx) => counted(ctx.key, `${ctx.state.beats.value}`.padEnd(20_000)),
     nothing: (ctx) => counted(ctx.key, undefined),
     outside: (ctx) => counted(ctx.key, service.value),
   },
@@ -73,6 +74,8 @@ const page = defineFunction({
   queries: {
     many: (ctx, keys: string[]) => ctx.queryMany(ledger, keys, "beats"),
     each: (ctx, keys: string[]) => Promise.all(keys.map((key) => ctx.get(ledger, key).beats())),
+    padded: async (ctx, keys: string[]) =>
+      (await ctx.queryMany(ledger, keys, "padded")).map(Number),
     signed: (ctx, keys: string[]) => ctx.queryMany(ledger, keys, "signed"),
     nothing: async (ctx, keys: string[]) => (await ctx.queryMany(ledger, keys, "nothing")).length,
     atOnce: transaction((ctx, keys: string[]) => ctx.queryMany(ledger, keys, "beats")),
