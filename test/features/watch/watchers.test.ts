@@ -4,6 +4,7 @@ import * as fc from "fast-check";
 import type { Value } from "../../../src/model/value.ts";
 import { applyDifference } from "../../../src/wire/difference.ts";
 import {
+  historyBytesMax,
   historyLengthMax,
   lingerMs,
   maxWatchersPerLink,
@@ -192,6 +193,29 @@ test("a link that fell behind the history gets a snapshot", () => {
   views.takeLog();
   views.take(watchers.flush(99));
   assert.deepEqual(views.takeLog(), ["snapshot 1:1"]);
+});
+
+test("past versions of a large value are kept only as far as they share their memory", () => {
+  const large = "x".repeat(historyBytesMax);
+  for (const [textOf, message] of [
+    [() => large, "change"],
+    [(n: number) => `${large}${n}`, "snapshot"],
+  ] as const) {
+    const { watchers, set } = node();
+    set("cart/alice", { n: 0, text: textOf(0) });
+    watchers.subscribe(request(1, 1));
+    watchers.subscribe(request(2, 1));
+    const views = new Views().take(watchers.flush(0));
+    watchers.needsResync(1);
+    views.takeLog();
+    for (const n of [1, 2]) {
+      set("cart/alice", { n, text: textOf(n) });
+      views.take(watchers.flush(n));
+    }
+    watchers.drained(1);
+    views.take(watchers.flush(99));
+    assert.deepEqual(views.takeLog(), ["change 2:1", "change 2:1", `${message} 1:1`]);
+  }
 });
 
 test("a watcher that comes back within the grace period gets what it missed", () => {

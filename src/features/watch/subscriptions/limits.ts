@@ -42,6 +42,8 @@ export const stuckRunsMax = 3;
  * The versions share unchanged parts.
  */
 export const historyLengthMax = 8;
+/** How much memory of their own those versions may take together. The latest one is always kept. */
+export const historyBytesMax = 256 * 1024;
 
 /**
  * How long a watched value is kept after its last watcher leaves, so that a reconnecting watcher

@@ -7,7 +7,7 @@ import type { EntityName } from "../../../model/ids.ts";
 import type { Value } from "../../../model/value.ts";
 import type { ChangeMessage, SnapshotMessage } from "../../../wire/messages.ts";
 import { applyDifference, canTravel, differenceOf } from "../../../wire/difference.ts";
-import { historyLengthMax } from "./limits.ts";
+import { historyBytesMax, historyLengthMax } from "./limits.ts";
 import type { Watcher } from "./watcher.ts";
 
 /** Describes what a watch observes: an entity's state, one field, or a query. */
@@ -49,9 +49,16 @@ export function selectionKey(target: SelectionTarget): string {
   return principal === undefined ? shared : `${shared}@${principal}`;
 }
 
+/** An array or an object. */
+type Parts = Readonly<Record<string | number, Value>>;
+/** The memory that an element or a property takes besides its value. */
+const slotBytes = 8;
+
 interface PastVersion {
   readonly version: string;
   readonly value: Value | undefined;
+  /** The estimated memory that the value does not share with the next version. */
+  readonly bytes: number;
 }
 
 export class Selection {
@@ -146,11 +153,11 @@ export class Selection {
       this.#history = [];
       this.#become(value, degraded, newVersion());
     } else {
-      this.#history.push({ version: this.#version, value: this.#value });
-      if (this.#history.length > historyLengthMax) this.#history.shift();
       // The difference is applied to the old value, so that all past versions share unchanged
       // parts.
-      this.#become(applyDifference(this.#value, change.difference), degraded, newVersion());
+      const next = applyDifference(this.#value, change.difference);
+      this.#keepVersion(unsharedBytes(this.#value, next));
+      this.#become(next, degraded, newVersion());
     }
     for (const watcher of this.watchers) this.behind.add(watcher);
   }
@@ -164,6 +171,14 @@ export class Selection {
     return difference === undefined
       ? { type: "snapshot", id, version, degraded, value: this.#encodedValue() }
       : { type: "change", id, base, version, degraded, difference };
+  }
+
+  #keepVersion(bytes: number): void {
+    const history = this.#history;
+    if (history.push({ version: this.#version, value: this.#value, bytes }) > historyLengthMax)
+      history.shift();
+    let total = history.reduce((sum, past) => sum + past.bytes, 0);
+    while (total > historyBytesMax && history.length > 1) total -= history.shift()!.bytes;
   }
 
   #become(value: Value | undefined, degraded: boolean, version: string): void {
@@ -206,6 +221,18 @@ function changeBetween(
   if (before === undefined || after === undefined) return before === after ? "none" : "whole";
   const difference = differenceOf(before, after);
   return difference === undefined ? "none" : { difference };
+}
+
+/** Estimates the memory of those parts of a value that `next` does not have in the same place. */
+function unsharedBytes(value: Value | undefined, next: Value | undefined): number {
+  if (value === next) return 0;
+  if (typeof value === "string" || value instanceof Uint8Array) return value.length;
+  if (typeof value !== "object" || value === null) return 0;
+  const [parts, nextParts] = [value, next] as [Parts, Parts | null | undefined];
+  let bytes = 0;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value))
+    bytes += slotBytes + unsharedBytes(parts[key], nextParts?.[key]);
+  return bytes;
 }
 
 function noChangeOf(value: Value | undefined): Value | undefined {
