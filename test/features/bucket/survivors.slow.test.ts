@@ -48,9 +48,11 @@ async function funded(ids: readonly string[]) {
   };
 }
 
+const forced = { bucket: { url: "s3://simulated/prod", force: true } };
+
 for (const ids of [["a", "b"], abc]) {
   for (const survivor of ids) {
-    test(`${survivor} alone of ${ids.join()} saves aside, which a later start loads or points out`, async () => {
+    test(`${survivor} alone of ${ids.join()} saves aside, which a later start loads, or is refused for`, async () => {
       const bank = await funded(ids);
       let count = await bank.add(survivor);
       bank.kill(ids.filter((id) => id !== survivor));
@@ -62,7 +64,12 @@ for (const ids of [["a", "b"], abc]) {
       assert.equal(count, 4 * names.length);
       assert.match(bank.problem("new")!, /lost its majority.*--from/);
       bank.kill([survivor, "new"]);
-      await bank.start(["x"]);
+      if (ids.length > 2) {
+        const refusal = await bank.refusal("early");
+        assert.match(refusal, /lacks the newer state.*--bucket-force/);
+        assert.deepEqual(await bank.follow(refusal), [money, count]);
+      }
+      await bank.start(["x"], ids.length > 2 ? forced : {});
       await bank.time.sleep(1_000);
       const [listed] = await bank.time.settled(savedAsideOf(bank.node("x")));
       if (ids.length === 2) {
@@ -77,8 +84,9 @@ for (const ids of [["a", "b"], abc]) {
         return;
       }
       assert.match(listed!.advice!, /--from s3:\/\/simulated\/prod\/aside\//);
-      const warning = bank.logs.find((line) => line.includes("starts without the changes"));
-      assert.deepEqual(await bank.follow(warning), [money, count]);
+      assert.deepEqual([await bank.total("x"), await bank.count("x")], [money, 0]);
+      bank.kill(["x"]);
+      await bank.start(["y"]);
     });
   }
 }
@@ -172,7 +180,7 @@ test("a minority that is cut off leaves the cluster's instants alone, even when 
   await bank.stop([id]);
   assert.equal(bank.head().isClosed, false);
   bank.kill(others);
-  await bank.start(["x"]);
+  await bank.start(["x"], forced);
   assert.equal(await bank.count("x"), 0);
   assert.deepEqual(await bank.follow(bank.node(id).failure!.message), [money, count]);
 });
@@ -197,7 +205,8 @@ test("a start chooses neither half of an even split", async () => {
   for (const id of ["a", "b"]) assert.equal(await bank.add(id), names.length);
   await bank.time.sleep(30_000);
   bank.kill(["a", "b"]);
-  await bank.start(["x"]);
+  assert.match(await bank.refusal("early"), /--from \S+aside\S+ .* or --from \S+aside/);
+  await bank.start(["x"], forced);
   assert.equal(await bank.count("x"), 0);
 });
 

@@ -1,11 +1,12 @@
 /** Finds what was saved aside. Stores list no folders, so a note lies beside each. */
 import { textEncoder } from "../../../codec/utf8.ts";
+import { LatticeError } from "../../../model/error.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
 import { pause } from "../../../platform/pause.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { isTransient, type Archive } from "../archive.ts";
 import { dateOf } from "../format/dating.ts";
-import { headKey, type Head } from "../format/head.ts";
+import { headKey, keptRangeOf, type Head } from "../format/head.ts";
 import { dataFolder, instantFolder, instantNameOf } from "../format/instant.ts";
 import { HeadKeeper } from "../head-keeper.ts";
 import { glanceMs } from "../requests.ts";
@@ -77,13 +78,43 @@ export async function findSequel(
   instant: string | undefined,
 ): Promise<SavedAside | undefined> {
   if (instant === undefined) return undefined;
-  const asides = await listAsides(archive).catch((error: unknown) => {
+  return sequelIn(await readableAsides(archive), instant);
+}
+
+/**
+ * Checks that a start from the prefix leaves out nothing that its last cluster has saved aside later.
+ * @throws LatticeError `failed_precondition` with both ways to go on
+ */
+export async function checkNoneIsNewer(archive: Archive, head: Head): Promise<void> {
+  // A cluster that has closed the head had a majority to its end.
+  if (head.isClosed) return;
+  const asides = await readableAsides(archive);
+  if (head.instant !== undefined && sequelIn(asides, head.instant) !== undefined) return;
+  const { newestAt } = keptRangeOf(head);
+  const newer = asides.filter(
+    (aside) => aside.head.genesis === head.genesis && aside.at > newestAt,
+  );
+  if (newer.length === 0) return;
+  const ways = newer.map(({ archive: { url }, at }) => `--from ${url} (${isoTime(at)})`);
+  throw new LatticeError(
+    "failed_precondition",
+    `${archive.url} lacks the newer state that its nodes saved aside when they lost their majority. ` +
+      `To go on with that state, start with another --bucket and ${ways.join(" or ")}. ` +
+      "To go on without it, start once with --bucket-force",
+  );
+}
+
+function sequelIn(asides: readonly SavedAside[], instant: string): SavedAside | undefined {
+  const sequels = asides.filter(({ head }) => head.follows === instant);
+  return sequels.length === 1 ? sequels[0] : undefined;
+}
+
+function readableAsides(archive: Archive): Promise<readonly SavedAside[]> {
+  return listAsides(archive).catch((error: unknown) => {
     if (isTransient(error)) throw error;
     // A damaged folder must not prevent a start. `warnOfAsides` reports it.
     return [];
   });
-  const sequels = asides.filter(({ head }) => head.follows === instant);
-  return sequels.length === 1 ? sequels[0] : undefined;
 }
 
 /** The folder stays, because its nodes may only be cut off. If they save more, that removes the mark. */

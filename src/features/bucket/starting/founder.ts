@@ -14,7 +14,7 @@ import type { RefusedMessage } from "../../../wire/messages.ts";
 import { isTransient, type Archive } from "../archive.ts";
 import { hasOutlivedFolders } from "../ownership/stamps.ts";
 import { checkCode, checkSavedCode } from "./check-code.ts";
-import { findSequel, markLoaded } from "../aside/aside-list.ts";
+import { checkNoneIsNewer, findSequel, markLoaded } from "../aside/aside-list.ts";
 import { announceStart } from "./announce-start.ts";
 import { checkCount, checkHead, instantToCopy } from "./check-start.ts";
 import { renewMs } from "../saving/coordinator.ts";
@@ -304,7 +304,7 @@ export class Founder {
       // A cluster that has just been created writes its head first.
       if (done !== true && (await this.#patiently(() => archive.readHead())) === undefined)
         refuse(`has instants, but its head is missing: ${advice}`);
-    }
+    } else if (own!.force !== true) await this.#patiently(() => checkNoneIsNewer(archive, old));
     const probe = (): Promise<boolean> => honorsConditions(archive, this.#runtime.platform);
     if (isLoadForced || (await this.#patiently(probe))) return;
     const why = "is in a store that ignores conditional writes, so two clusters could both use it";
