@@ -1,3 +1,6 @@
+/** The maximum number of computations that may wait for a thread. */
+export const computeQueueMax = 256;
+
 /** Runs a module's default export on a worker thread, off the event loop. */
 export interface Compute {
   /**

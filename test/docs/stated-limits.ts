@@ -21,7 +21,7 @@ import { claimsMax } from "../../src/features/unique/claims.ts";
 import { taskRecordsBytesMax } from "../../src/features/tasks/stored-task.ts";
 import { limits } from "../../src/model/limits.ts";
 import { maxValueDepth } from "../../src/model/value.ts";
-import { computeQueueMax } from "../../src/features/compute/thread-pool.ts";
+import { computeQueueMax } from "../../src/platform/compute.ts";
 import { fullShare } from "../../src/runtime/partitions/memory-pressure-monitor.ts";
 import { maxTableMembers } from "../../src/routing/routing-table.ts";
 import { enrolmentsMax } from "../../src/features/events/operations.ts";

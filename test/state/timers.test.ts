@@ -3,14 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction } from "../../src/definition/define-function.ts";
 import { crdt, type Shape } from "../../src/definition/kinds.ts";
-import { LatticeError } from "../../src/model/error.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { timersField } from "../../src/state/crdt/field-tag.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import {
   nextDue,
-  timerInputBytesMax,
+  timerLimits,
   timersMax,
   readTimer,
   timerValue,
@@ -35,10 +34,6 @@ function timer(id: string, at: number, rest: Partial<TimerSetting> = {}): TimerS
 
 function dueIn({ timers }: Entity): string[] {
   return timers.map(({ id, at }) => `${id} ${at}`);
-}
-
-function overloaded(error: unknown): boolean {
-  return error instanceof LatticeError && error.code === "overloaded";
 }
 
 test("timers are sorted by when they are due, then by id, and survive encoding", () => {
@@ -187,33 +182,22 @@ test("sides of a split keep the timers of both; of one id the later one, and it 
   assert.deepEqual(right.timers, merged.timers);
 });
 
-test("too many timers, or too much input, are refused; fewer and shorter ones are not", () => {
+test("the totals of the limits follow a turn's changes, and count only what a timer adds", () => {
   const entity = Entity.create("f/k");
+  const withInput = (id: string, bytes: number) => timer(id, 1, { input: new Uint8Array(bytes) });
+  turn(entity, 1, ({ timers }) => timers.set(withInput("a", 10)));
   turn(entity, 1, ({ timers }) => {
-    for (let n = 0; n < timersMax; n += 1) timers.set(timer(`t${n}`, n));
-    assert.throws(() => {
-      timers.set(timer("more", 1));
-    }, overloaded);
-    timers.set(timer("t0", 7));
-    timers.cancel("t1");
-    timers.set(timer("more", 1));
+    const totals = (one: TimerSetting) => timerLimits.map((limit) => timers.totalWith(limit, one));
+    assert.deepEqual(totals(withInput("b", 5)), [2, 15, 0]);
+    timers.set(withInput("b", 5));
+    timers.set(withInput("a", 7));
+    assert.deepEqual(totals(withInput("c", 1)), [3, 13, 0]);
+    assert.deepEqual(totals(withInput("a", 8)), [0, 13, 0]);
+    assert.deepEqual(totals(withInput("a", 6)), [0, 0, 0]);
+    assert.deepEqual(totals({ ...withInput("c", 1), lease: ["ann", 0] }), [0, 0, 1]);
+    timers.cancel("a");
+    assert.deepEqual(totals(withInput("c", 1)), [2, 6, 0]);
   });
-  assert.equal(entity.timers.length, timersMax);
-  const half = new Uint8Array(timerInputBytesMax / 2);
-  const other = Entity.create("f/k");
-  turn(other, 1, ({ timers }) => {
-    timers.set(timer("a", 1, { input: half }));
-    timers.set(timer("b", 1, { input: half }));
-  });
-  turn(other, 1, ({ timers }) => {
-    assert.throws(() => {
-      timers.set(timer("c", 1, { input: Uint8Array.of(1) }));
-    }, overloaded);
-    timers.set(timer("a", 2, { input: half.slice(1) }));
-    timers.set(timer("c", 1, { input: Uint8Array.of(1) }));
-    timers.set(timer("d", 1));
-  });
-  assert.deepEqual(dueIn(other), ["b 1", "c 1", "d 1", "a 2"]);
 });
 
 test("after a split there may be more than fit: no more are added, and those go on", () => {
@@ -226,7 +210,8 @@ test("after a split there may be more than fit: no more are added, and those go 
   left.merge(right);
   assert.equal(left.timers.length, 2 * timersMax);
   turn(left, 1, ({ timers }) => {
-    assert.throws(() => timers.set(timer("more", 1)), overloaded);
+    assert.equal(timers.totalWith(timerLimits[0]!, timer("more", 1)), 2 * timersMax + 1);
+    assert.equal(timers.totalWith(timerLimits[0]!, timer("r0", 9)), 0);
     timers.set(timer("r0", 9));
     assert.equal(timers.take(left.timers[0]!, 1), true);
   });

@@ -38,8 +38,8 @@ import type { Entity } from "../../state/entity.ts";
 import { fieldKeysOf, fieldsFromPlain } from "../../state/fields-from-plain.ts";
 import { stateShape, type StateShape } from "../../state/drafts/state-shape.ts";
 import {
-  checkTimerRoom,
-  leasesMax,
+  timerLimits,
+  totalOf,
   timerInputBytesMax,
   timerValue,
   type TimerSetting,
@@ -307,8 +307,7 @@ function stateOf(
 
 function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[]): Value {
   const all: Record<string, Value> = {};
-  let inputBytes = 0;
-  let leaseCount = 0;
+  const settings: TimerSetting[] = [];
   for (const timer of timers) {
     checkKnownNames("a timer", "property", Object.keys(timer), timerNames);
     const { id, handler, at, input } = timer;
@@ -322,24 +321,14 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
     const value = checkOptionalValue(input, `input of the timer ${id}`);
     const bytes = value === undefined ? noBytes : encodeValue(value).slice();
     const lease = leaseOf(timer, bytes);
-    if (lease === undefined) inputBytes += bytes.length;
-    else leaseCount += 1;
-    const stored = timerValue({
-      id,
-      operation: handler,
-      at,
-      every,
-      input: bytes,
-      principal,
-      lease,
-    });
+    const setting = { id, operation: handler, at, every, input: bytes, principal, lease };
     if (at === Infinity || every === Infinity) throw refusal(`the timer ${id}`, "it is never due");
-    setProperty(all, id, stored);
+    setProperty(all, id, timerValue(setting));
+    settings.push(setting);
   }
-  checkTimerRoom(timers.length - leaseCount, inputBytes);
-  if (leaseCount > leasesMax) {
-    throw new DataError("too_large", "timers", `more than ${leasesMax} wait for clients`);
-  }
+  const limit = timerLimits.find((each) => totalOf(each, settings) > each.max);
+  if (limit !== undefined)
+    throw new DataError("too_large", "timers", `a key may have ${limit.max} ${limit.what}`);
   return all;
 }
 

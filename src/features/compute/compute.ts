@@ -10,12 +10,15 @@ import { limits } from "../../model/limits.ts";
 import { parseUrl } from "../../model/parse-url.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
-import type { ComputeRun } from "../../platform/compute.ts";
+import { computeQueueMax, type ComputeRun } from "../../platform/compute.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { TurnPromise } from "../../runtime/context/turn-promise.ts";
 
 export type ComputeServices = Pick<Runtime, "compute" | "platform" | "turns" | "values">;
+
+/** How many computations of each turn have yet to end. */
+const openCounts = new WeakMap<Turn, number>();
 
 interface TurnComputation {
   /** The module URL as the handler passed it, not yet validated. */
@@ -53,6 +56,7 @@ async function perform(
     abort.abort(reason());
   });
   let timer: { cancel(): void } | undefined;
+  openCounts.set(turn, (openCounts.get(turn) ?? 0) + 1);
   try {
     const { timeoutMs } = checkComputeOptions(options);
     const url = urlOf(module);
@@ -70,8 +74,10 @@ async function perform(
     turn.checkActive();
     return result.length === 0 ? undefined : services.values.decode(result);
   } catch (error) {
-    throw turn.letPass(error);
+    const isFull = error instanceof LatticeError && error.code === "overloaded";
+    throw turn.letPass(isFull && openCounts.get(turn)! > computeQueueMax ? tooMany() : error);
   } finally {
+    openCounts.set(turn, openCounts.get(turn)! - 1);
     forget();
     timer?.cancel();
   }
@@ -114,6 +120,12 @@ function encoded({ values }: ComputeServices, input: unknown): Uint8Array {
   if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
   const most = `${limits.clientPayloadBytesMax} bytes`;
   throw new LatticeError("too_large", `ctx.compute: its input is above ${most}`);
+}
+
+/** The error of a turn that fills the queue by itself, so that no retry would find room. */
+function tooMany(): LatticeError {
+  const most = `one run can have ${computeQueueMax} computations under way`;
+  return new LatticeError("too_large", `ctx.compute: ${most}: await them in batches`);
 }
 
 function tooLate(url: string, timeoutMs: number): LatticeError {

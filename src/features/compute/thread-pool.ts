@@ -12,15 +12,13 @@ import { pathToFileURL } from "node:url";
 import type { Piscina } from "piscina";
 import { borrowerData, lendEsbuild } from "../../loader/shared-esbuild.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { Compute, ComputeRun } from "../../platform/compute.ts";
+import { computeQueueMax, type Compute, type ComputeRun } from "../../platform/compute.ts";
 import type { Logger } from "../../platform/platform.ts";
 import { requireFrom } from "../../platform/node/require-from.ts";
 import { resultOf, type ModuleEnd } from "./module-end.ts";
 import type { ModuleRun } from "./run-module.ts";
 import { ownFolder, runsSources } from "../../platform/own-folder.ts";
 
-/** The maximum number of computations that may wait for a thread. */
-export const computeQueueMax = 256;
 const idleThreadMs = 10_000;
 /** The retry delay suggested when the queue is full: about the duration of a short computation. */
 const overloadRetryMs = 100;

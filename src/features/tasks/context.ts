@@ -10,7 +10,8 @@ import { limits } from "../../model/limits.ts";
 import { drawId } from "../../runtime/context/drawing.ts";
 import {
   checkEnd,
-  checkOwnShare,
+  committedKey,
+  refuseExcess,
   withState,
   writing,
 } from "../../runtime/context/member-checks.ts";
@@ -22,7 +23,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { Entity } from "../../state/entity.ts";
+import { taskRecordsBytes } from "../../state/envelope/task-records.ts";
 import { FailedTasks } from "./failed-tasks.ts";
 import { changeableFailedTasks, forceStuck, retire, retry, supersede } from "./retry.ts";
 import {
@@ -31,7 +32,7 @@ import {
   encoded,
   hasRoom,
   isOutcome,
-  taskRecordsAreFull,
+  taskRecordsBytesMax,
   taskRecordsOf,
   StoredTask,
   viewsOf,
@@ -160,7 +161,7 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest, onStart: OnS
     const advice = "retry or discard them with `latticework failed`";
     throw noRoom(turn, `its failed tasks fill their room, so it starts no further ones: ${advice}`);
   }
-  reserve(turn, input);
+  reserve(turn, runtime, input);
   const { principal } = turn.request.metadata;
   const at = Math.floor(runtime.clusterNow());
   if (options.id !== undefined) supersede(draft, id);
@@ -206,7 +207,12 @@ function retryTask(runtime: Runtime, turn: Turn, id: string, options: unknown): 
     reservedBytes,
     notBefore: Math.min(failedAt, clusterNow()) + Math.floor(delayMs),
   });
-  if (resolution === "full") throw overloaded(turn, "the key has no room for another task");
+  if (resolution === "full") {
+    checkRoom(turn, runtime);
+    reserve(turn, runtime, task.records);
+    // The turn can no longer commit, and the task has not been added to it.
+    throw turn.rollback!.error;
+  }
   if (resolution === "needs-force") {
     const message = `the task ${quote(id)} is retried only by force: ${failed.viewOf(task).warning!}`;
     throw turn.refuse(new LatticeError("failed_precondition", message));
@@ -227,7 +233,7 @@ function notify(turn: Turn, runtime: Runtime, { id, name, given }: Notification)
   const now = runtime.clusterNow();
   const tasks = underWay(turn.draft!, id).filter((task) => canHear(task, name, now));
   for (const task of tasks) {
-    reserve(turn, data);
+    reserve(turn, runtime, data);
     task.set(`note:${name}`, data);
     task.set(`noted:${name}`, Math.floor(now));
   }
@@ -254,24 +260,26 @@ function underWay({ taskRecords }: Draft, id: string): StoredTask[] {
   return StoredTask.all(taskRecords).filter((task) => task.start.id === id && !task.isEnding);
 }
 
+/** Checks that the key has room for one more task. */
 function checkRoom(turn: Turn, runtime: Runtime): void {
-  const [count, max] = [StoredTask.all(turn.draft!.taskRecords).length, limits.tasksMax];
-  if (count < max) return;
-  const countOf = (entity: Entity) =>
-    StoredTask.all(taskRecordsOf(entity, runtime.expiryNow())).length;
-  checkOwnShare(turn, runtime, { what: "tasks", count, max }, countOf);
-  throw overloaded(turn, `a key may have ${max} tasks`);
+  const tasks = StoredTask.all(turn.draft!.taskRecords);
+  const max = limits.tasksMax;
+  if (tasks.length < max) return;
+  const before = new Set(taskRecordsOf(committedKey(turn, runtime), runtime.expiryNow()).tokens());
+  const waiting = tasks.filter(({ token }) => before.has(token)).length;
+  refuseExcess(turn, { what: "tasks", max, total: tasks.length + 1, waiting });
 }
 
-function reserve(turn: Turn, { length }: Uint8Array): void {
+function reserve(turn: Turn, runtime: Runtime, { length }: Uint8Array): void {
+  const { entity } = turn.draft!;
   const bytes = (addedBytes.get(turn) ?? 0) + length;
-  if (!hasRoom(turn.draft!.entity, bytes)) throw overloaded(turn, taskRecordsAreFull);
+  if (!hasRoom(entity, bytes)) {
+    refuseExcess(turn, {
+      what: "bytes of task inputs and records",
+      max: taskRecordsBytesMax,
+      total: taskRecordsBytes(entity.contents) + bytes,
+      waiting: taskRecordsBytes(committedKey(turn, runtime).contents),
+    });
+  }
   addedBytes.set(turn, bytes);
-}
-
-function overloaded(turn: Turn, limit: string): LatticeError {
-  const advice = "wait until some end, or spread them over more keys";
-  return turn.passOnRefusedWrite(
-    new LatticeError("overloaded", `${turn.name}: ${limit}: ${advice}`),
-  );
 }

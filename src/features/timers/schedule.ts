@@ -18,12 +18,20 @@ import { unconnectedSuffix } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import { drawId } from "../../runtime/context/drawing.ts";
-import { active, checkEnd, checkOwnShare, writing } from "../../runtime/context/member-checks.ts";
+import {
+  active,
+  checkEnd,
+  committedKey,
+  refuseExcess,
+  writing,
+} from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { firstTimeOf } from "../../state/envelope/calendar.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
 import {
-  timersMax,
+  leasesMax,
+  timerLimits,
+  totalOf,
   timerInputBytesMax,
   withTimeOf,
   type TimerSetting,
@@ -84,33 +92,31 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
   const due = dueOf(when, now, firstTimeOf);
   const { id = drawId(turn, services, `timer ${handler}`, isTaken) } = when;
   checkTimerId(id);
-  if (turn.isCalledPart && !isTaken(id)) {
-    const share = { what: "timers", count: turn.draft!.timers.list().length, max: timersMax };
-    checkOwnShare(turn, services, share, ({ timers }) => timers.length);
-  }
   const input = inputOf(request.input, values);
   const timer = { id, operation: handler, input, ...due };
   if (due.every === undefined) {
     checkFailedRoom(turn, turn.request.address.functionName);
     noteOneOff(turn, { id, at: due.at, delayMs: due.at - now });
   }
-  return typeof due.every === "object" ? setByCalendar(turn, timer) : set(turn, timer);
+  return typeof due.every === "object"
+    ? setByCalendar(turn, services, timer)
+    : set(turn, services, timer);
 }
 
 /**
  * Sets a calendar timer. If it replaces one with the same calendar, it keeps that one's next time,
  * which may be due already and must not be skipped.
  */
-function setByCalendar(turn: Turn, timer: TimerSetting): string {
+function setByCalendar(turn: Turn, services: TurnServices, timer: TimerSetting): string {
   const pending = turn.draft!.timers.get(timer.id);
   const continued = pending && withTimeOf(timer, pending);
-  if (pending === undefined || continued === undefined) return set(turn, timer);
+  if (pending === undefined || continued === undefined) return set(turn, services, timer);
   const isSame =
     pending.operation === timer.operation &&
     sameValue(pending.input, timer.input) &&
     (pending.principal ?? "") === turn.request.metadata.principal;
   // A timer that stays is still the same work, so a run that was interrupted repeats no calls.
-  return isSame ? timer.id : set(turn, continued);
+  return isSame ? timer.id : set(turn, services, continued);
 }
 
 /**
@@ -134,7 +140,7 @@ function whileConnected(
     throw turn.refuse(turnError(turn, "failed_precondition", message));
   }
   const input = inputOf(request.input, services.values);
-  return set(turn, {
+  return set(turn, services, {
     id: `connected:${callDigest(handler, input, caller).toString(36)}`,
     operation: handler,
     input,
@@ -156,16 +162,25 @@ function inputOf(given: unknown, values: ValueCodec): Uint8Array {
   return input;
 }
 
-function set(turn: Turn, setting: TimerSetting): string {
-  try {
-    const { principal } = turn.request.metadata;
-    const timer = principal === "" ? setting : { ...setting, principal };
-    if (timer.lease === undefined) turn.draft!.timers.set(timer);
-    else turn.draft!.timers.setLeased(timer);
-  } catch (error) {
-    throw turn.passOnRefusedWrite(error);
-  }
+function set(turn: Turn, services: TurnServices, setting: TimerSetting): string {
+  checkRoom(turn, services, setting);
+  const { principal } = turn.request.metadata;
+  turn.draft!.timers.set(principal === "" ? setting : { ...setting, principal });
   return setting.id;
+}
+
+function checkRoom(turn: Turn, services: TurnServices, timer: TimerSetting): void {
+  const { timers } = turn.draft!;
+  // A client that joins a crowded key should not have to read the timers of all the others.
+  if (timer.lease !== undefined && timers.size < leasesMax) return;
+  for (const limit of timerLimits) {
+    const total = timers.totalWith(limit, timer);
+    if (total <= limit.max) continue;
+    const others = committedKey(turn, services).timers.filter(
+      ({ id }) => id !== timer.id && timers.isUntouched(id),
+    );
+    refuseExcess(turn, { ...limit, total, waiting: totalOf(limit, others) });
+  }
 }
 
 /** Lists the timers of the turn's entity in their public form, earliest first. */

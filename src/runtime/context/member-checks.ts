@@ -86,19 +86,37 @@ export function checkRefusalCode(where: string, code: RefusalCode): void {
   throw new LatticeError("invalid_argument", message);
 }
 
+/** A limit of a key that a turn is about to exceed. */
+interface Excess {
+  /** What is limited, in the plural, such as "timers". */
+  readonly what: string;
+  readonly max: number;
+  /** How much the key would have. */
+  readonly total: number;
+  /** The part of `total` that was there before the turn's transaction, and so may be gone at a retry. */
+  readonly waiting: number;
+}
+
 /**
- * Throws if a called handler's transaction has by itself reached a key's limit of tasks or timers. None of
- * them ends before the commit, so no retry would find room.
- * @param count how many the key has with the transaction's changes
+ * Refuses work that exceeds a limit of its key. If most of that work is the turn's own, the turn can no
+ * longer commit, but its handler goes on. Only that shows whether a retry could ever succeed.
+ * @throws LatticeError `too_large` if the turn's transaction exceeds the limit by itself, and otherwise
+ *   `overloaded`
  */
-export function checkOwnShare(
-  turn: Turn,
-  { store }: TurnServices,
-  { what, count, max }: { readonly what: string; readonly count: number; readonly max: number },
-  countOf: (committed: Entity) => number,
-): void {
+export function refuseExcess(turn: Turn, { what, max, total, waiting }: Excess): void {
+  const own = total - waiting;
+  if (own > max) {
+    const why = `one run or transaction can give a key ${max} ${what}: spread them over more keys`;
+    throw turn.rollBack(turn.letPass(new LatticeError("too_large", why)));
+  }
+  const why = `a key may have ${max} ${what}: wait until some end, or spread them over more keys`;
+  const error = turn.passOnRefusedWrite(new LatticeError("overloaded", why));
+  if (own <= waiting) throw error;
+  turn.rollBack(error);
+}
+
+/** Returns the turn's key without the changes of the turn's transaction. */
+export function committedKey(turn: Turn, { store }: TurnServices): Entity {
   const open = turn.isCalledPart ? store.open(turn.request.address) : undefined;
-  if (open === undefined || count - countOf(open.entity) < max) return;
-  const why = `one transaction can give a key ${max} ${what}: divide the work among sends`;
-  throw turn.letPass(new LatticeError("too_large", `${turn.name}: ${why}`));
+  return (open ?? turn.draft!).entity;
 }

@@ -485,16 +485,14 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /**
    * Registers a callback of `ctx.afterCommit`.
-   * @throws LatticeError `overloaded` beyond `afterCommitMax` callbacks
+   * @throws LatticeError `too_large` beyond `afterCommitMax` callbacks
    */
   addAfterCommit(run: () => void | Promise<void>): void {
     const extras = this.#open();
     extras.afterCommit ??= [];
     if (extras.afterCommit.length >= afterCommitMax) {
-      throw new LatticeError(
-        "overloaded",
-        `${this.label}: at most ${afterCommitMax} calls of ctx.afterCommit in one run`,
-      );
+      const why = `one run can call ctx.afterCommit ${afterCommitMax} times: loop inside one callback`;
+      throw this.letPass(new LatticeError("too_large", why));
     }
     extras.afterCommit.push(run);
   }

@@ -3,41 +3,34 @@
  * are due.
  */
 import { crdt } from "../../definition/kinds.ts";
-import { LatticeError } from "../../model/error.ts";
 import { Place } from "./draft-node.ts";
 import { ElementsDraft } from "./elements-draft.ts";
 import { timersField } from "../crdt/field-tag.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { Scope } from "./scope.ts";
 import {
-  checkTimerRoom,
   compareTimers,
   isSameTimer,
-  leasesMax,
   nextDue,
   readTimer,
   timerIn,
   timerValue,
+  totalOf,
   type EntityTimer,
+  type TimerLimit,
   type TimerSetting,
 } from "../envelope/timers.ts";
 
 const kind = crdt.map();
 const path = [timersField];
 
-interface Used {
-  readonly count: number;
-  readonly inputBytes: number;
-}
-
 export class TimersDraft {
   readonly #scope: Scope;
   readonly #elements: ElementsDraft;
-  /**
-   * The count and total input size of the timers, excluding those that wait for a client to
-   * disconnect. Computed when a timer is first set.
-   */
-  #used: Used | undefined = undefined;
+  /** The ids of the timers that this turn has set, or has moved to their next time. */
+  readonly #written = new Set<string>();
+  /** How much all timers count toward each limit that has been asked for. */
+  readonly #totals = new Map<TimerLimit, number>();
 
   constructor(scope: Scope) {
     this.#scope = scope;
@@ -55,35 +48,38 @@ export class TimersDraft {
   }
 
   /**
-   * Sets a timer, and replaces one with the same id.
+   * Sets a timer, and replaces one with the same id. The caller checks `timerLimits`.
    * @param timer its input is owned by the state from now on
-   * @throws LatticeError `overloaded` if there are too many; `too_large` if the turn writes too
-   *   much
+   * @throws LatticeError `too_large` if the turn writes too much
    */
   set(timer: TimerSetting): void {
     this.#scope.checkReadable();
-    const before = this.get(timer.id);
-    const growth = timer.input.length - (before?.input.length ?? 0);
-    const used = this.#used ?? this.#count();
-    const inputBytes = used.inputBytes + growth;
-    const count = used.count + (before === undefined ? 1 : 0);
-    // After a network partition there may be more timers than allowed. Changes that add none are
-    // still possible then.
-    checkTimerRoom(before === undefined ? count : 0, growth > 0 ? inputBytes : 0);
-    this.#write(timer);
-    this.#used = { count, inputBytes };
+    const before = this.#totals.size === 0 ? undefined : this.get(timer.id);
+    this.#elements.write(timer.id, timerValue(timer));
+    this.#written.add(timer.id);
+    for (const [limit, total] of this.#totals)
+      this.#totals.set(limit, total + growthOf(limit, before, timer));
   }
 
-  /** Sets a timer that waits for a client to disconnect. Such timers have a limit of their own. */
-  setLeased(timer: TimerSetting): void {
+  /**
+   * Returns how much all timers would count toward a limit if `timer` were set, or 0 if it adds nothing.
+   * So a key that a merge has taken beyond a limit can still change its timers.
+   */
+  totalWith(limit: TimerLimit, timer: TimerSetting): number {
     this.#scope.checkReadable();
-    const { size } = this.#elements;
-    const isFull = size >= leasesMax && size - this.#count().count >= leasesMax;
-    if (isFull && !this.#elements.has(timer.id)) {
-      const full = `this entity waits for ${leasesMax} clients to leave already`;
-      throw new LatticeError("overloaded", `${full}: spread them over more keys`);
-    }
-    this.#write(timer);
+    const growth = growthOf(limit, this.get(timer.id), timer);
+    if (growth <= 0) return 0;
+    return growth + this.#totals.getOrInsertComputed(limit, () => totalOf(limit, this.list()));
+  }
+
+  /** Whether the timer is pending, and this turn has not set it. */
+  isUntouched(id: string): boolean {
+    return this.has(id) && !this.#written.has(id);
+  }
+
+  /** The number of pending timers. */
+  get size(): number {
+    return this.#elements.size;
   }
 
   has(id: string): boolean {
@@ -95,9 +91,8 @@ export class TimersDraft {
     this.#scope.checkReadable();
     const wasSet = this.#elements.has(id);
     this.#elements.remove(id);
-    if (!wasSet) return false;
-    this.#used = undefined;
-    return true;
+    if (wasSet) this.#totals.clear();
+    return wasSet;
   }
 
   /**
@@ -113,32 +108,31 @@ export class TimersDraft {
     if (present === undefined || !isSameTimer(present, timer)) return false;
     const { every } = present;
     if (every === undefined) this.#elements.remove(timer.id);
-    else this.#write({ ...present, ...nextDue(present, every, now) });
+    else this.set({ ...present, ...nextDue(present, every, now) });
     return true;
   }
 
   /** Discards this turn's changes to timers. Called when the turn deletes the entity. */
   reset(): void {
     this.#elements.reset();
-    this.#used = undefined;
+    this.#written.clear();
+    this.#totals.clear();
   }
 
   collect(operations: OperationList): void {
     this.#elements.collect(operations);
   }
 
-  #write(timer: TimerSetting): void {
-    this.#elements.write(timer.id, timerValue(timer));
-  }
-
   get(id: string): TimerSetting | undefined {
     const value = this.#elements.get(id);
     return value === undefined ? undefined : readTimer(id, value);
   }
+}
 
-  #count(): Used {
-    const timers = this.list().filter(({ lease }) => lease === undefined);
-    const inputBytes = timers.reduce((sum, { input }) => sum + input.length, 0);
-    return { count: timers.length, inputBytes };
-  }
+function growthOf(
+  { sizeOf }: TimerLimit,
+  before: TimerSetting | undefined,
+  after: TimerSetting,
+): number {
+  return sizeOf(after) - (before === undefined ? 0 : sizeOf(before));
 }

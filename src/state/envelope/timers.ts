@@ -51,6 +51,30 @@ export interface EntityTimer extends TimerSetting {
   readonly sequence: number;
 }
 
+/** A limit on all timers of one entity together. */
+export interface TimerLimit {
+  /** What is limited, in the plural. */
+  readonly what: string;
+  readonly max: number;
+  /** How much a timer counts toward the limit. */
+  readonly sizeOf: (timer: TimerSetting) => number;
+}
+
+export const timerLimits: readonly TimerLimit[] = [
+  { what: "timers", max: timersMax, sizeOf: ({ lease }) => (lease ? 0 : 1) },
+  {
+    what: "bytes of timer inputs",
+    max: timerInputBytesMax,
+    sizeOf: ({ lease, input }) => (lease ? 0 : input.length),
+  },
+  { what: "whileConnected handlers", max: leasesMax, sizeOf: ({ lease }) => (lease ? 1 : 0) },
+];
+
+/** How much some timers count toward a limit. */
+export function totalOf({ sizeOf }: TimerLimit, timers: readonly TimerSetting[]): number {
+  return timers.reduce((sum, timer) => sum + sizeOf(timer), 0);
+}
+
 export const noTimers: readonly EntityTimer[] = Object.freeze([]);
 
 /** Caches long timer lists until they change, because every commit of their entity reads them. */
@@ -149,20 +173,6 @@ export function readTimer(id: string, value: Value): TimerSetting | undefined {
   };
   const setting = typeof principal === "string" ? { ...plain, principal } : plain;
   return lease === undefined ? setting : { ...setting, lease: lease as TimerSetting["lease"] };
-}
-
-/**
- * Checks the number and total input size of an entity's timers.
- * @throws LatticeError `overloaded` if either exceeds its limit
- */
-export function checkTimerRoom(count: number, inputBytes: number): void {
-  if (count <= timersMax && inputBytes <= timerInputBytesMax) return;
-  const full =
-    count > timersMax ? `${timersMax} timers` : `timers with ${timerInputBytesMax} bytes of inputs`;
-  throw new LatticeError(
-    "overloaded",
-    `${full} are already set on this entity: cancel some, or spread them over more keys`,
-  );
 }
 
 function isRepetition(value: Value): value is Repetition {

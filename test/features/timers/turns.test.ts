@@ -200,7 +200,7 @@ test("what cannot be scheduled is refused at once, with what would do", () => {
   const large = failureOf(set(s, { inMs: 1 }, { input: "x".repeat(timerInputBytesMax) }));
   assert.equal(large.code, "too_large");
   assert.match(large.message, /above 65536 bytes/);
-  assert.equal(failureOf(s.call("alarm/a full")).code, "overloaded");
+  assert.equal(failureOf(s.call("alarm/a full")).code, "too_large");
   assert.deepEqual(due(s), []);
 });
 
