@@ -45,3 +45,10 @@ export function excess(keyCount: number, bytes: number): LatticeError | undefine
     'split the work, read with readFrom: "primary", or leave the rest to ctx.send or a task';
   return new LatticeError("too_large", `a transaction can ${most}; ${nothing}: ${advice}`);
 }
+
+/** The error for a transaction whose pages would lock too many keys of one node. */
+export function tooManyPageKeys(): LatticeError {
+  const most = `the pages of a transaction can lock ${limits.calledKeysMax} keys of one node`;
+  const advice = 'search with readFrom: "primary", which takes no locks, or split the work';
+  return new LatticeError("too_large", `${most}: ${advice}`);
+}

@@ -3,7 +3,6 @@ import { stricterAcks } from "../../model/acks.ts";
 import { noBytes, noop } from "../../model/empty.ts";
 import { isCutShort, LatticeError, refusalCodes } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import { warnOnce } from "../../runtime/diagnostics/warn-once.ts";
 import { isFinal } from "../../runtime/outbox/redelivery.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { isOfExpiry } from "../../runtime/turns/age.ts";
@@ -16,7 +15,7 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Branch } from "./branch.ts";
 import { mayCross } from "./call-paths.ts";
 import { errorOfEarlierRun } from "./earlier-runs.ts";
-import { excess, locksLost, usedBothWays } from "./failures.ts";
+import { excess, locksLost, tooManyPageKeys, usedBothWays } from "./failures.ts";
 import { betweenTurns } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
 import {
@@ -40,9 +39,6 @@ import { TurnCalls, type CallingPart } from "./turn-calls.ts";
 const tellMs = 1_000;
 /** How often a call has the `onExpire` of its key run, before it fails because that is still due. */
 const preludesMax = 3;
-const pageLimitWarning =
-  `a transaction's pages have read more than ${limits.calledKeysMax} keys of one node, and the others ` +
-  "are read without a lock: split the transaction";
 
 export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   readonly isRoot = false;
@@ -113,7 +109,9 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     try {
       const mode = this.#modeNeeded();
       this.#awaitedCount = 1;
-      if (mode === "none" || this.#lock(mode)) this.#goOn();
+      const error = mode === "none" ? undefined : excessOf(this.#services.branches.of(this.ticket));
+      if (error !== undefined) this.#answer({ type: "fatal", error, footprint: this.#footprint() });
+      else if (mode === "none" || this.#lock(mode)) this.#goOn();
       else this.#answer({ type: "unlocked", footprint: this.#footprint() });
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
@@ -125,16 +123,11 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   /** Asks for the lock of the called key. Returns false if a page must do without it. */
   #lock(mode: LockMode): boolean {
     const branch = (this.#branch = this.#services.branches.of(this.ticket));
-    const { runtime } = this.#services;
     this.#join(branch);
     const known = branch.keys.get(this.#address.name);
-    const isRefused = known
-      ? this.#isUsedByCaller(known)
-      : branch.pageKeys.size >= limits.calledKeysMax;
-    if (this.isOfPage && isRefused) {
-      if (!known) warnOnce(runtime.platform.logger, this.#address.functionName, pageLimitWarning);
-      return false;
-    }
+    if (this.isOfPage && known !== undefined && this.#isUsedByCaller(known)) return false;
+    if (this.isOfPage && known === undefined && branch.pageKeys.size >= limits.calledKeysMax)
+      throw tooManyPageKeys();
     const key = branch.keyAt(this.#address);
     if (this.isOfPage && known === undefined) branch.pageKeys.add(key);
     this.#step = this.#enter(key, mode);
@@ -324,7 +317,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
 
   #succeed(value: Uint8Array): void {
     const [branch, turn] = [this.#branch, this.#turn];
-    const error = branch && excess(branch.keys.size - branch.pageKeys.size, branch.bytes);
+    const error = branch && excessOf(branch);
     const footprint = this.#footprint();
     if (turn !== undefined && (turn.answer?.hasCommit === true || turn.hasAfterCommit))
       addNew(
@@ -405,4 +398,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   abort(): void {
     this.#fail(locksLost());
   }
+}
+
+function excessOf({ keys, pageKeys, bytes }: Branch): LatticeError | undefined {
+  return excess(keys.size - pageKeys.size, bytes);
 }

@@ -4,6 +4,7 @@ import { DataError } from "../../model/data-error.ts";
 import { noBytes, noop } from "../../model/empty.ts";
 import { isCutShort, LatticeError, observeErrors, withDetails } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
 import { unnamed } from "../../runtime/context/call-id.ts";
 import { leftRunning, openWorkOf } from "../../runtime/context/open-work.ts";
 import { advise } from "../../runtime/diagnostics/advice.ts";
@@ -15,7 +16,7 @@ import type { Ask, AskEnd, AskRequest } from "../../runtime/turns/ports.ts";
 import type { PartCalls } from "../../runtime/turns/transaction-part.ts";
 import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { locksLost, notAwaited } from "./failures.ts";
+import { excess, locksLost, notAwaited } from "./failures.ts";
 import {
   guardFunction,
   guardOperations,
@@ -113,6 +114,8 @@ export class TurnCalls implements PartCalls {
   readonly #expected: { readonly isAwaited: boolean }[] = [];
   /** The calls in their order. Those that have ended are removed. */
   readonly #calls: (PartCall | undefined)[] = [];
+  /** The keys that have been called, once enough calls were open at one time to exceed the limit. */
+  #keys: Set<string> | undefined = undefined;
   #startedCount = 0;
   #endedCount = 0;
   /** The calls of handlers that are open, and were made since the last refusal. */
@@ -198,7 +201,22 @@ export class TurnCalls implements PartCalls {
     }
     const isOfPage = request.ofPage !== undefined || this.#part.isOfPage;
     if (isOfPage && isWaitingFor(request)) return this.#readUnlocked(request, done);
+    this.#countKeys(request);
     return this.#enqueue(new PartCall(this, request, isHandler, done));
+  }
+
+  /** Finds too many keys before the handler has made all its calls, which could exhaust the heap. */
+  #countKeys(next: AskRequest): void {
+    const openCount = this.#calls.length - this.#endedCount;
+    if (this.#keys === undefined && openCount < limits.calledKeysMax) return;
+    const { registry } = this.#services.runtime;
+    const open = this.#keys === undefined ? this.#calls.flatMap((call) => call?.request ?? []) : [];
+    this.#keys ??= new Set();
+    for (const { functionName, key, ofPage } of [...open, next]) {
+      const counts = !ofPage && !this.#part.isOfPage && !registry.isStateless(functionName);
+      if (counts) this.#keys.add(entityName(functionName, key));
+    }
+    this.doom((this.#turn.calls.excess ??= excess(this.#keys.size, 0)));
   }
 
   /** Reads a key as outside a transaction. A page has read its own keys in that way already. */
@@ -210,12 +228,12 @@ export class TurnCalls implements PartCalls {
     return { cancel: noop };
   }
 
-  guard(functionName: string, limits: Pick<AskRequest, "timeoutMs" | "signal">): Promise<void> {
+  guard(functionName: string, bounds: Pick<AskRequest, "timeoutMs" | "signal">): Promise<void> {
     const guards = (this.#guards ??= new Map<string, Promise<void>>());
     let guard = guards.get(functionName);
     if (guard !== undefined) return guard;
     const isWriter = this.#part.ticket.guardedWrites.includes(functionName);
-    guard = this.#lockGuard(functionName, isWriter ? "exclusive" : "shared", limits);
+    guard = this.#lockGuard(functionName, isWriter ? "exclusive" : "shared", bounds);
     guards.set(functionName, guard);
     guard.catch(() => guards.delete(functionName));
     return guard;
@@ -225,16 +243,16 @@ export class TurnCalls implements PartCalls {
   async lockGuardsOfChanges(): Promise<void> {
     const changed = this.#changed;
     const { operation, deadlineAt } = this.#turn;
-    const limits = { timeoutMs: deadlineAt - this.#now(), signal: undefined };
+    const bounds = { timeoutMs: deadlineAt - this.#now(), signal: undefined };
     const names = this.reach.searched.filter((name) => changed.includes(name));
     guardedWrites.set(operation, [...new Set([...guardedWritesOf(this.#turn), ...names])]);
-    for (const name of names.sort()) await this.#lockGuard(name, "exclusive", limits);
+    for (const name of names.sort()) await this.#lockGuard(name, "exclusive", bounds);
   }
 
   #lockGuard(
     key: string,
     mode: keyof typeof guardOperations,
-    limits: Pick<AskRequest, "timeoutMs" | "signal">,
+    bounds: Pick<AskRequest, "timeoutMs" | "signal">,
   ): Promise<void> {
     const turn = this.#turn;
     const { ageTime, ageId } = turn;
@@ -253,7 +271,7 @@ export class TurnCalls implements PartCalls {
       input: noBytes,
       metadata: metadataOfAsk(unnamed, turn.request.metadata, below),
       noteSeen: undefined,
-      ...limits,
+      ...bounds,
     };
     return new Promise((resolve, reject) => {
       const open = turn.calls.begin();
@@ -270,7 +288,7 @@ export class TurnCalls implements PartCalls {
     if (this.isWrapped || this.#turn.isRevoked || this.#end === "finished") return;
     const reads = this.reach.takeReads(this.#changed);
     if (reads === undefined) return;
-    this.#guards = undefined;
+    this.#guards = this.#keys = undefined;
     const { requests } = this.#services.runtime;
     const input = [this.#part.ticket.id, reads.paths] as const;
     for (const node of reads.nodes)

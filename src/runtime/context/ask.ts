@@ -25,6 +25,11 @@ import { locksCall, locksRead } from "./locking.ts";
 import { TurnPromise, type Reject } from "./turn-promise.ts";
 import { withoutTimes } from "./without-times.ts";
 
+/** A turn may have one call under way for this much of the node's heap, which is several times what one takes. */
+export const heapBytesPerOpenCall = 8 * 1024;
+/** The least number of such calls on any heap, which lets a transaction call all its keys at once. */
+const openCallsMin = 16_384;
+
 export interface TurnAsk {
   readonly functionName: string;
   readonly key: string;
@@ -41,10 +46,12 @@ export interface TurnAsk {
  * Calls another entity from a handler or query. Rejects with the call's failure, or with the reason
  * why the turn was aborted.
  * @throws LatticeError `invalid_argument` if a query calls a handler; thrown synchronously, in case
- *   the result is never awaited
+ *   the result is never awaited. So is `too_large` for too many calls, which ends a loop that would go on
+ *   making them
  */
 export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<Value | undefined> {
   checkOperation(turn, services, call);
+  checkCount(turn, services);
   const what = `the call of ${call.functionName}/${call.key} ${call.operation}`;
   let made: MadeAsk | undefined;
   const promise = new TurnPromise<Value | undefined>(
@@ -212,6 +219,18 @@ function chainOf(turn: Turn, { mayRead }: TurnAsk): readonly string[] {
   if (mayRead === "chain") return links.map(readable);
   // A query holds its key against no other query, and can call nothing else.
   return turn.operation.isQuery ? links.with(-1, readable(links.at(-1)!)) : links;
+}
+
+/** Throws once a turn has called too many keys, or has so many calls under way that they endanger the heap. */
+function checkCount(turn: Turn, { platform }: TurnServices): void {
+  const { calls } = turn;
+  const most = Math.max(openCallsMin, Math.floor(platform.heapBytesMax / heapBytesPerOpenCall));
+  if (calls.awaitedCount >= most && calls.excess === undefined) {
+    const why = `one run can have ${most} calls under way on this node: await them in batches`;
+    calls.excess = turn.letPass(new LatticeError("too_large", why));
+    turn.part?.calls.doom(calls.excess);
+  }
+  if (calls.excess !== undefined) throw calls.excess;
 }
 
 /**

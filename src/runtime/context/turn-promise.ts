@@ -84,8 +84,8 @@ export class TurnPromise<T> extends Promise<T> implements Piece {
 
   #failed(error: unknown): void {
     const { turn, platform, what } = this.#origin;
-    // When a turn is aborted, all its promises fail, and its caller already gets the reason.
-    if (this.#isAwaited || turn.wasAborted) return;
+    // When a turn is aborted or makes too many calls, its promises fail, and its caller already gets the reason.
+    if (this.#isAwaited || turn.wasAborted || turn.callsIfAny?.excess !== undefined) return;
     const report = (): void => {
       if (this.#isAwaited) return;
       const message = `${what} failed, and the handler did not await it`;

@@ -18,6 +18,8 @@ export class OpenCalls {
   changingCount = 0;
   /** The error of a call or search that was interrupted, so that another run may differ. */
   missedRead: LatticeError | undefined = undefined;
+  /** The error of a turn that has made too many calls. Its further calls throw it at once. */
+  excess: LatticeError | undefined = undefined;
   readonly #asks: OpenAsk[] = [];
 
   get isAsking(): boolean {

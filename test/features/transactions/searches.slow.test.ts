@@ -1,5 +1,6 @@
 /** Searches that follow a transaction, and those that a transaction makes. */
 import assert from "node:assert/strict";
+import { inspect } from "node:util";
 import { test } from "node:test";
 import { limits } from "../../../src/model/limits.ts";
 import { collect } from "../../support/collect.ts";
@@ -140,23 +141,28 @@ for (const nodeCount of [1, 3]) {
 }
 
 slowTest(
-  "pages may read more keys than a transaction can lock, and leave room for its calls",
+  "pages leave room for a transaction's calls, and fail rather than read keys without a lock",
   async () => {
-    const { get, run, atDesk, logs } = await openSeats(1);
-    const keys = Array.from({ length: limits.calledKeysMax + 500 }, (_, at) => `k${at}`);
+    const { get, run, atDesk } = await openSeats(1);
+    const keys = Array.from({ length: limits.calledKeysMax }, (_, at) => `k${at}`);
     for (let at = 0; at < keys.length; at += 500)
       await run(Promise.all(keys.slice(at, at + 500).map((key) => get(key).add(1))));
-    await run(
-      atDesk(async (ctx) => {
-        let cursor: string | undefined;
-        do {
-          const page = await ctx.find(seat, {}, { limit: 1_000 }).page({ query: "price", cursor });
-          await ctx.get(seat, "a-sum").add(page.items.filter(({ key }) => key !== "a-sum").length);
-          ({ cursor } = page);
-        } while (cursor !== undefined);
-      }),
-    );
-    assert.equal(await run(get("a-sum").price()), keys.length);
-    assert.equal(logs.filter((line) => line.includes("read without a lock")).length, 1);
+    const countAll = (options: { readonly readFrom?: "primary" } = {}) =>
+      run(
+        atDesk(async (ctx) => {
+          let [cursor, count] = [undefined as string | undefined, 0];
+          do {
+            const found = ctx.find(seat, {}, { limit: 1_000, prefix: "k", ...options });
+            const page = await found.page({ query: "price", cursor });
+            [cursor, count] = [page.cursor, count + page.items.length];
+          } while (cursor !== undefined);
+          await ctx.get(seat, "a-sum").add(count);
+        }),
+      );
+    await countAll();
+    await run(get("k-more").add(1));
+    await assert.rejects(countAll(), (error) => inspect(error).includes("can lock 10000 keys"));
+    await countAll({ readFrom: "primary" });
+    assert.equal(await run(get("a-sum").price()), 2 * keys.length + 1);
   },
 );
