@@ -93,7 +93,8 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    * values of at most 1 MiB encoded. Meanwhile a handler keeps its entity locked. If the call is
    * cancelled or its deadline passes, the thread is terminated. Rejects with what the function
    * threw, or with `invalid_argument` if the module has no such function, `deadline_exceeded` after
-   * `timeoutMs`, `overloaded` if too many runs wait for a thread.
+   * `timeoutMs`, `overloaded` if too many runs wait for a thread, `too_large` if this handler has
+   * started that many.
    *
    * @param module URL of the compiled module: `new URL("./price.js", import.meta.url)`
    * @example
@@ -185,7 +186,8 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    *
    * @returns the timer's id
    * @throws LatticeError `not_found` for an unknown handler, `invalid_argument` for an invalid time,
-   *   calendar or id, `too_large` for an oversized input, `overloaded` beyond 256 timers
+   *   calendar or id, `too_large` for an oversized input or beyond 256 timers in one run, `overloaded`
+   *   beyond 256 timers of this key
    * @example
    * ```ts
    * import { defineFunction } from "latticework";

@@ -180,7 +180,8 @@ export interface TaskStarter<T> {
    * Starts a task, unless one with the same `id` is under way.
    * @returns the task's id
    * @throws LatticeError `not_found` for an unknown name, `invalid_argument` for an `onEnd` that is not
-   *   `internal`, `overloaded` beyond 256 tasks of this key
+   *   `internal`, `too_large` beyond 256 tasks in one run,
+   *   `overloaded` beyond 256 tasks of this key
    * @example
    * ```ts
    * import { crdt, defineFunction, internal } from "latticework";

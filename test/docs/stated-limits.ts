@@ -13,6 +13,7 @@ import { idleMsMax } from "../../src/features/tasks/run.ts";
 import { idleRunsMax } from "../../src/features/tasks/runs.ts";
 import { firingsMax } from "../../src/features/timers/timer-delivery.ts";
 import { capacityInWindows, shares } from "../../src/runtime/scheduler/work-queue.ts";
+import { heapBytesPerOpenCall } from "../../src/runtime/context/ask.ts";
 import { afterCommitMax } from "../../src/runtime/turns/turn.ts";
 import { wordLimits } from "../../src/features/search/query/words.ts";
 import { broadcastBytesMax, broadcastsPerRunMax } from "../../src/features/broadcast/context.ts";
@@ -61,6 +62,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "idempotency keys that one key remembers for that long": bytes(dayBytesMax),
   "nested `ctx.get` calls, or stages of a chain": count(limits.callDepthMax),
   "keys that a transaction calls (all within its `deadlineMs`)": count(limits.calledKeysMax),
+  "calls that one run has under way": `1 per ${bytes(heapBytesPerOpenCall)} of heap`,
   "keys in `ctx.transact`, including the handler's own key": count(limits.transactionKeysMax),
   "encoded changes of a transaction": bytes(limits.transactionBytesMax),
   "session token": bytes(limits.tokenLengthMax),
