@@ -144,9 +144,8 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest, onStart: OnS
   try {
     checkStart(turn.operation.function, request);
   } catch (error) {
-    // An unknown name is a bug in the handler, so it must not count as an ordinary refusal.
-    if (error instanceof LatticeError && error.code === "not_found")
-      runtime.turns.meter.failures.threw(error, error);
+    // A wrong name or option is a bug in the handler, so it must not count as an ordinary refusal.
+    if (error instanceof LatticeError) runtime.turns.meter.failures.threw(error, error);
     throw turn.letPass(error);
   }
   const token = runtime.platform.ids.unique();
@@ -180,12 +179,19 @@ function checkStart(registered: RegisteredFunction, { name, options }: StartRequ
   const unchecked: unknown = options;
   if (!isRecord(unchecked)) throw tooManyArguments("ctx.start");
   checkKnownNames("ctx.start", "option", Object.keys(options), ["id", "onEnd"]);
-  const { handlers } = registered;
-  if (options.onEnd === undefined || handlers.includes(options.onEnd)) return;
-  checkName(options.onEnd, "onEnd, the name of a handler");
-  // The caller sees this message, so it does not list the handlers, which may be internal.
-  const what = `${registered.name} has no handler ${quote(options.onEnd)} for onEnd`;
-  throw new LatticeError("not_found", `ctx.start: ${what}${didYouMean(options.onEnd, handlers)}`);
+  if (options.onEnd !== undefined) checkOnEnd(registered, options.onEnd);
+}
+
+function checkOnEnd({ name, handlers, forClients }: RegisteredFunction, onEnd: string): void {
+  if (!handlers.includes(onEnd)) {
+    checkName(onEnd, "onEnd, the name of a handler");
+    // The caller sees this message, so it does not list the handlers, which may be internal.
+    const what = `${name} has no handler ${quote(onEnd)} for onEnd`;
+    throw new LatticeError("not_found", `ctx.start: ${what}${didYouMean(onEnd, handlers)}`);
+  }
+  if (!forClients.handlers.includes(onEnd)) return;
+  const what = `any client could call ${name}.${onEnd} and pretend that the task has ended`;
+  throw new LatticeError("invalid_argument", `ctx.start: ${what}: wrap that handler in internal()`);
 }
 
 function retryTask(runtime: Runtime, turn: Turn, id: string, options: unknown): boolean {

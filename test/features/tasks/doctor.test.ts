@@ -1,7 +1,7 @@
 /** Which failed tasks make `doctor` call a cluster unhealthy. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineFunction } from "latticework";
+import { defineFunction, internal } from "latticework";
 import { doctorOf } from "../../../src/gateway/views/doctor.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
@@ -18,8 +18,8 @@ const order = defineFunction({
       ctx.start("throws", null, { onEnd });
     },
     expire: (ctx) => ctx.expireIn(3_000),
-    ended: () => undefined,
-    broken: () => assert.fail("broken"),
+    ended: internal(() => undefined),
+    broken: internal(() => assert.fail("broken")),
   },
 });
 

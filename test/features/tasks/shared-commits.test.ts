@@ -1,7 +1,7 @@
 /** A task's start shares a commit with its claim, and its end with its removal. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { crdt, defineFunction, transaction, type Task } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, internal, transaction, type Task } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { heartbeatMs } from "../../../src/features/tasks/messages.ts";
 import { tasksOf } from "../../../src/features/tasks/stored-task.ts";
@@ -31,6 +31,7 @@ function functionsWith(work: Work, onAdd: (input: unknown) => void = () => undef
         if (isRefused) ctx.fail("failed_precondition", "no");
       }),
       startLater: (ctx) => void ctx.schedule("start", { inMs: 1_000 }),
+      ended: internal((ctx) => ctx.state.added.add(1)),
       add(ctx, input: unknown) {
         onAdd(input);
         ctx.state.added.add(1);
@@ -95,7 +96,7 @@ describe("the commits of a task", () => {
   const cases: readonly (readonly [string, Work, positions: number, onEnd?: string])[] = [
     ["nothing", () => 1, 2],
     ["one step", (task) => task.step("outside", () => 1), 3],
-    ["one step and onEnd", (task) => task.step("outside", () => 1), 4, "add"],
+    ["one step and onEnd", (task) => task.step("outside", () => 1), 4, "ended"],
     ["one step and one call", stepAndCall, 5],
     ["two calls", twoCalls, 4],
   ];

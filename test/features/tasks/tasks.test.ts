@@ -41,6 +41,10 @@ function functionsWith(tasks: { readonly work: Work }) {
         ctx.start("work");
         ctx.fail("failed_precondition", "no");
       },
+      refuse: internal((ctx) => {
+        ctx.start("work");
+        ctx.fail("failed_precondition", "no");
+      }),
       restart: (ctx, id: string) =>
         ctx.cancelTask(id) && ctx.start("work", null, { id, onEnd: "save" }),
       notify: (ctx, { id, data }: { id: string; data: string }) => ctx.notify(id, "go", data),
@@ -278,7 +282,7 @@ describe("a task", () => {
 
   it("ends without an onEnd that throws", async () => {
     await using s = await stage(() => "done", 1);
-    await s.job.start({ onEnd: "startAndRefuse" });
+    await s.job.start({ onEnd: "refuse" });
     assert.deepEqual([await s.endsAfter(1_000), await s.job.tasks()], [[], []]);
   });
 
