@@ -10,21 +10,21 @@ interface TypeScript extends TypeChecker {
   transpileModule(source: string, options: object): { outputText: string };
 }
 
-/** Returns the source with its decorators compiled, if it has any and the options ask for metadata. */
+/**
+ * Returns the source with its decorators compiled, if it has any, the options ask for metadata, and
+ * TypeScript is installed.
+ */
 export function withDecoratorMetadata(
   source: string,
   file: string,
   options: TsConfigJson.CompilerOptions,
-  { warn, resolver }: { warn: (warning: string) => void; resolver: ProjectResolver },
+  resolver: ProjectResolver,
 ): string {
   const isAsked = options.emitDecoratorMetadata === true && options.experimentalDecorators === true;
   if (!isAsked || !/\.[cm]?tsx?$/.test(file) || !/(?:^|[{}(,;]|export)\s*@\w/m.test(source))
     return source;
   const typeScript = typeScriptOf(file);
-  if (typeScript === undefined) {
-    warn("emitDecoratorMetadata is ignored: install typescript 5 or 6, or compile with tsc first");
-    return source;
-  }
+  if (typeScript === undefined) return source;
   const compilerOptions = {
     experimentalDecorators: true,
     emitDecoratorMetadata: true,

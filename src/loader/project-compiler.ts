@@ -12,8 +12,8 @@ import { ProjectConfigs } from "./project-configs.ts";
 import { isOwn } from "./project-files.ts";
 import { ProjectResolver } from "./project-resolver.ts";
 
-/** The helper into which esbuild compiles decorators if nothing is configured. */
-const decorates = /\b__decorateElement\(/;
+/** The helpers into which esbuild compiles the two kinds of decorators. */
+const decorates = /\b__decorate(?:Element|Class)\(/;
 
 export interface CompiledFile {
   /** JavaScript, with its source map. */
@@ -27,17 +27,16 @@ type CompileOptions = Pick<BuildOptions, "define" | "keepNames">;
 export class ProjectCompiler {
   readonly configs: ProjectConfigs;
   readonly resolver: ProjectResolver;
-  readonly #warn: (warning: string) => void;
   readonly #warnings = new Set<string>();
 
   /** @param warn receives each warning once */
   constructor(warn: (warning: string) => void) {
-    this.#warn = (warning) => {
+    const warnOnce = (warning: string): void => {
       if (!this.#warnings.has(warning)) warn(warning);
       this.#warnings.add(warning);
     };
-    this.configs = new ProjectConfigs(this.#warn);
-    this.resolver = new ProjectResolver(this.configs, this.#warn);
+    this.configs = new ProjectConfigs(warnOnce);
+    this.resolver = new ProjectResolver(this.configs, warnOnce);
   }
 
   /**
@@ -48,28 +47,37 @@ export class ProjectCompiler {
     const [project] = this.configs.of(file);
     const options = project?.config.compilerOptions ?? {};
     const source = readFileSync(file, "utf8");
-    const contents = withDecoratorMetadata(source, file, options, {
-      warn: this.#warn,
-      resolver: this.resolver,
-    });
+    const contents = withDecoratorMetadata(source, file, options, this.resolver);
     let compiled = compiledFrom(file, contents, { ...more, tsconfigRaw: tsconfigOf(project) });
     if (this.#lacksReact(file, compiled.code, options))
       compiled = compiledFrom(file, contents, {
         ...more,
         tsconfigRaw: tsconfigOf(project, { jsx: "react-jsx" }),
       });
-    // A decorator that is called as the other kind may do nothing, without any error.
-    if (
-      project === undefined &&
-      isOwn(file) &&
-      decorates.test(compiled.code) &&
-      !decorates.test(source)
-    )
-      throw new Error(
-        `${file}: decorators need a tsconfig.json that tells their kind: add one with {} for standard ` +
-          'decorators, or with { "compilerOptions": { "experimentalDecorators": true } }',
-      );
+    const hasDecorators = isOwn(file) && decorates.test(compiled.code) && !decorates.test(source);
+    const problem = hasDecorators ? this.#problemOfDecorators(file, project) : undefined;
+    if (problem !== undefined) throw new Error(`${file}: ${problem}`);
     return compiled;
+  }
+
+  /**
+   * Says why the decorators that esbuild has compiled must not run. One that is called as the other
+   * kind, or without its metadata, may do nothing, without any error.
+   */
+  #problemOfDecorators(file: string, project: TsConfigResult | undefined): string | undefined {
+    if (project === undefined)
+      return (
+        "decorators need a tsconfig.json that tells their kind: add one with {} for standard " +
+        'decorators, or with { "compilerOptions": { "experimentalDecorators": true } }'
+      );
+    if (this.configs.incomplete.has(project.path))
+      return `decorators need all options of ${project.path}: install the configuration that it extends`;
+    const { emitDecoratorMetadata, experimentalDecorators } = project.config.compilerOptions ?? {};
+    return emitDecoratorMetadata === true &&
+      experimentalDecorators === true &&
+      /\.[cm]?tsx?$/.test(file)
+      ? "emitDecoratorMetadata needs the package typescript: install version 5 or 6, compile with tsc first, or turn the option off"
+      : undefined;
   }
 
   /** Whether JSX was left to a framework, and so needs the runtime that frameworks import for it. */

@@ -17,6 +17,8 @@ const configNames = ["tsconfig.json", "jsconfig.json"];
 export class ProjectConfigs {
   /** The user's configuration files that have been read, and those that they extend. */
   readonly files = new Set<string>();
+  /** The configurations whose base is not installed, so that some of their options are unknown. */
+  readonly incomplete = new Set<string>();
   readonly #projects = new Map<string, readonly TsConfigResult[]>();
   readonly #warn: (warning: string) => void;
 
@@ -80,6 +82,7 @@ export class ProjectConfigs {
     );
     const lacking =
       "warnings" in built ? built.warnings.filter(({ text }) => text.includes("base config")) : [];
+    if (lacking.length > 0) this.incomplete.add(tsconfig);
     for (const { text } of isOwn(tsconfig) ? [...built.errors, ...lacking] : [])
       this.#warn(`${tsconfig}: ${text}, so some compiler options are not applied`);
     return built.errors.length === 0;

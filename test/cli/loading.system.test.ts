@@ -234,6 +234,26 @@ test("a base configuration that is not installed is named", async () => {
   assert.match(warnings.join("\n"), /^.*tsconfig\.json: .*"@absent\/base".* not applied$/);
 });
 
+test("decorators are refused if their options or their metadata would be missing", async () => {
+  const main =
+    "const note = () => {}; class Row { @note id!: number } export const functions = [];";
+  const options = { experimentalDecorators: true, emitDecoratorMetadata: true };
+  const cases = [
+    [{ extends: "@absent/base" }, /install the configuration that it extends/],
+    [{ compilerOptions: options }, /emitDecoratorMetadata needs the package typescript/],
+  ] as const;
+  for (const [config, message] of cases) {
+    const file = project({
+      "main.ts": main,
+      "tsconfig.json": JSON.stringify(config),
+      // Like TypeScript 7, this one has no API.
+      "node_modules/typescript/index.js": "",
+    });
+    await assert.rejects(new FunctionsFile(file, { warn: () => undefined }).load(), message);
+    await assert.rejects(bundleOf(file, []), message);
+  }
+});
+
 test("start tolerates an invalid configuration, and a query makes a new instance", async () => {
   const file = project({
     "main.ts": `import a from "./a.ts"; export const functions = [a === (await import("./a.ts?2")).default];`,
