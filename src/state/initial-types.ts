@@ -1,6 +1,6 @@
 /**
  * Compares stored values with the initial values of registers and records, which are all that a
- * node knows of their types. A type may be a union, so a difference deserves only a warning.
+ * node knows of their types. A type may be a union, so only a change of the type is a reason to compare.
  */
 import type { MapKind, Shape } from "../definition/kinds.ts";
 import { isPlainObject } from "../model/any-realm.ts";
@@ -65,15 +65,20 @@ export function contradictionsIn({ contents }: Entity, places: readonly TypedPla
   const found = new Set<string>();
   for (const { label, within, keys, properties, type, wasNull = false } of places) {
     const stored = storedAt(contents.get(within), keys);
-    // Imports leave a missing value unwritten, so it follows the initial value.
-    if (wasNull && stored.length === 0 && properties.length === 0 && !keys.includes(null))
-      found.add(`${label} was never written, so it turns from null into ${type}`);
     for (const value of properties.reduce(propertyOfEach, stored)) {
       const text = value === null && !wasNull ? undefined : contradiction(label, value, type);
       if (text !== undefined) found.add(text);
     }
   }
   return found;
+}
+
+/** The places that an entity has never written, and whose initial value is no longer `null`. Imports leave those. */
+export function unwrittenIn({ contents }: Entity, places: readonly TypedPlace[]): TypedPlace[] {
+  return places.filter(({ within, keys, properties, wasNull = false }) => {
+    const isWhole = properties.length === 0 && !keys.includes(null);
+    return wasNull && isWhole && storedAt(contents.get(within), keys).length === 0;
+  });
 }
 
 type Location = Omit<TypedPlace, "type">;

@@ -36,7 +36,10 @@ export function writtenWithSchema(site: Site, value: Value, key?: string): Value
   if (schema === undefined) return value;
   const output = outputOf(schema, value);
   if (!(output instanceof Misfit)) return output;
-  throw misfitError("write", site, key, output);
+  const what = site.kind.kind === "record" ? "the record" : "the value";
+  const advice = lacks(value, output.issue?.path ?? []) ? missingAdvice : "";
+  const problem = `${what} does not fit the schema of ${fieldOf(site)}${advice}`;
+  throw misfitError("invalid_argument", { site, key }, output, problem);
 }
 
 /**
@@ -52,8 +55,10 @@ export function readWithSchema(
 ): Value {
   const output = outputOf(site.kind["~schema"]!, stored);
   if (isMigrating) return output instanceof Misfit ? stored : withDefaults(stored, output);
-  if (output instanceof Misfit) throw misfitError("read", site, key, output);
-  return output;
+  if (!(output instanceof Misfit)) return output;
+  const advice = "overwrite or delete it, repair it in migrate, or let the schema accept it";
+  const problem = `a stored value does not fit the schema of ${fieldOf(site)}; ${advice}`;
+  throw misfitError("handler_error", { site, key }, output, problem);
 }
 
 /** Adds to a stored value the columns that only its schema's output has, at any depth. */
@@ -69,29 +74,33 @@ function withDefaults(stored: Value, output: Value | undefined): Value {
   return recordOf([...defaults, ...kept]);
 }
 
+interface ReadOptions {
+  readonly key?: string | undefined;
+  readonly isMigrating?: boolean;
+  /** Is told each value that a schema has read, and its output. */
+  readonly onRead?: (site: Site, key: string | undefined, stored: Value, output: Value) => void;
+}
+
 /**
  * Reads all values within the plain value of a site, or of its entry at `key`, as `readWithSchema`
  * does. The plain value of a table holds no rows.
  */
-export function withSchemas(
-  site: Site,
-  plain: Value,
-  {
-    key,
-    isMigrating = false,
-  }: { readonly key?: string | undefined; readonly isMigrating?: boolean } = {},
-): Value {
+export function withSchemas(site: Site, plain: Value, { key, ...how }: ReadOptions = {}): Value {
   const { entityName, kind, path } = site;
   if (kind.kind === "table" || !hasSchema(kind)) return plain;
   if (key === undefined && (kind.kind === "map" || kind.kind === "value-map")) {
     const entries = Object.entries(plain as Readonly<Record<string, Value>>);
     return recordOf(
-      entries.map(([each, value]) => [each, withSchemas(site, value, { key: each, isMigrating })]),
+      entries.map(([each, value]) => [each, withSchemas(site, value, { key: each, ...how })]),
     );
   }
-  if (kind.kind !== "map") return showValue(readWithSchema(site, plain, key, isMigrating));
+  if (kind.kind !== "map") {
+    const output = readWithSchema(site, plain, key, how.isMigrating === true);
+    how.onRead?.(site, key, plain, output);
+    return showValue(output);
+  }
   const entry = { entityName, kind: innerOf(kind), path: [...path, key!] };
-  return withSchemas(entry, plain, { isMigrating });
+  return withSchemas(entry, plain, how);
 }
 
 /** The kind of a map's entries. */
@@ -103,22 +112,47 @@ function fieldOf({ path: [field = ""] }: Site): string {
   return field.slice(field.indexOf("/") + 1);
 }
 
+/** Whether a value has nothing at a path. */
+function lacks(value: unknown, path: readonly (string | number)[]): boolean {
+  return (
+    path.reduce((part, step) => (Object(part) as Record<string, unknown>)[step], value) ===
+    undefined
+  );
+}
+
+const missingAdvice =
+  "; a property that is undefined counts as missing, so use null or make it optional";
 const keyLengthMax = 100;
 
-/** Only the field's name goes into the error's `problem`, because keys and issues may reveal data. */
-function misfitError(use: "read" | "write", site: Site, key: string | undefined, misfit: Misfit) {
-  const field = fieldOf(site);
+function placeOf(site: Site, key: string | undefined): string {
   const last = key === undefined ? [] : [site.kind.kind === "table" ? decodeRowKey(key) : key];
   const steps = [...site.path.slice(1), ...last].map(
     (step) => `[${shortened(JSON.stringify(step), keyLengthMax)}]`,
   );
-  const place = misfit.at(`${site.entityName} ${field}${steps.join("")}`);
-  const code = use === "write" ? "invalid_argument" : "handler_error";
-  if (misfit.defect) return new DataError(code, place, `the schema of ${field} ${misfit.defect}`);
-  const advice = "overwrite or delete it, repair it in migrate, or let the schema accept it";
-  const problem =
-    use === "write"
-      ? `${site.kind.kind === "record" ? "the updated record" : "the value"} does not fit the schema of ${field}`
-      : `a stored value does not fit the schema of ${field}; ${advice}`;
-  return new DataError(code, place, problem);
+  return `${site.entityName} ${fieldOf(site)}${steps.join("")}`;
+}
+
+/** The refusal of a write that would lose the hidden column at `path`, which lies in an array. */
+export function changedArrayError(
+  site: Site,
+  key: string | undefined,
+  path: readonly (string | number)[],
+): DataError {
+  return new DataError(
+    "invalid_argument",
+    [placeOf(site, key), ...path].join("."),
+    `the write changes an array whose items have stored columns that the schema of ${fieldOf(site)} lacks, and would ` +
+      "lose them; add them to the schema, use a loose object, or drop them in migrate",
+  );
+}
+
+/** Only the field's name goes into the error's `problem`, because keys and issues may reveal data. */
+function misfitError(
+  code: "invalid_argument" | "handler_error",
+  { site, key }: { readonly site: Site; readonly key: string | undefined },
+  misfit: Misfit,
+  problem: string,
+): DataError {
+  const defect = misfit.defect && `the schema of ${fieldOf(site)} ${misfit.defect}`;
+  return new DataError(code, misfit.at(placeOf(site, key)), defect ?? problem);
 }

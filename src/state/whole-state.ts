@@ -12,8 +12,7 @@ import { sameValue } from "../codec/same-value.ts";
 import type { MapKind } from "../definition/kinds.ts";
 import { hybridTimeToMs, type HybridTime } from "../model/time.ts";
 import { setProperty, type Value } from "../model/value.ts";
-import type { CausalVector } from "./crdt/causal-vector.ts";
-import { versionIn } from "./envelope/code-version.ts";
+import { exactStamp, exactVersionIn, pastOf, versionIn } from "./envelope/code-version.ts";
 import { counterValue } from "./crdt/counter-run.ts";
 import { asCell, isPresent, nodeBytes, type StateNode } from "./crdt/dict-node.ts";
 import { DocumentSection } from "./documents/document-section.ts";
@@ -172,9 +171,10 @@ function sparedIn({ contents }: Entity, state: WholeState): Pick<WholeState, "sp
   return { spared: kept.map(([field]) => field).filter(mayBeLarge) };
 }
 
-/** Spells out version 1, which is stored only where older code has lowered the version. */
+/** Spells the version as a number, also version 1, which is stored only where older code has lowered it. */
 function versioned(fields: Fields): Fields {
-  return { [versionField]: 1, ...fields };
+  const version = fields[versionField] ?? 1;
+  return { ...fields, [versionField]: exactVersionIn(version) ?? version };
 }
 
 /**
@@ -248,7 +248,8 @@ function fieldsOf(
 ): Fields {
   const fields: Record<string, Value> = {};
   for (const [field, node] of contents.entries(false)) {
-    const value = hiddenValue(field, node, context) ?? valueOf(node, kindFor(field, known));
+    const value =
+      hiddenValue(field, node, { contents, context }) ?? valueOf(node, kindFor(field, known));
     if (value !== undefined && field !== documentField) setProperty(fields, field, value);
   }
   return fields;
@@ -258,9 +259,16 @@ function fieldsOf(
  * Returns the value of the internal expiry or version field, resolving concurrent writes. Returns
  * `undefined` for other fields.
  */
-function hiddenValue(field: string, node: StateNode, context: CausalVector): Value | undefined {
+function hiddenValue(
+  field: string,
+  node: StateNode,
+  entity: Pick<Entity, "contents" | "context">,
+): Value | undefined {
   if (field === expiryField) return storedExpiryIn(asCell(node)!);
-  return field === versionField ? versionIn(asCell(node), context, 0) : undefined;
+  if (field !== versionField) return undefined;
+  const version = versionIn(asCell(node), entity.context, 0);
+  const stamp = exactStamp(version, pastOf(entity));
+  return Array.isArray(stamp) ? version : stamp;
 }
 
 function kindFor(field: string, known: readonly FieldShape[]): AnyKind {

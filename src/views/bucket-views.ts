@@ -16,7 +16,7 @@ export interface PastView {
 }
 
 /** The response of `/admin/rewind/{function}/{key}?to={time}`. */
-export interface Rewound extends Pick<PastView, "stranded"> {
+export interface Rewound {
   /** The time of the instant that was used. */
   readonly at: number;
   /** The instant that holds the replaced state. Absent if there was none, or it could not be saved. */
@@ -112,6 +112,6 @@ function sizeText(bytes: number): string {
 export function strandedText(fields: readonly string[]): string {
   return (
     `This state is of an older version, and has data in fields that the running code lacks: ${fields.join(", ")}. ` +
-    "To use that data, deploy code that has these fields and their migrate, before the key is written."
+    "To rewind the key to it, first deploy code that has these fields and their migrate."
   );
 }

@@ -1,4 +1,4 @@
-/** What a function's fields hold, as far as their kinds and initial values tell. */
+/** What a function's fields hold, as far as their kinds, initial values and schemas tell. */
 export interface FieldTypes {
   readonly fields: Readonly<Record<string, FieldType>>;
   /** The `json` fields that hold arrays. */
@@ -10,8 +10,13 @@ export interface FieldTypes {
    * their names.
    */
   readonly paths?: Readonly<Record<string, readonly [record: string, field: string]>>;
+  /** What the schemas say of the fields that start as `null` or as an array. */
+  readonly bySchema?: Readonly<Record<string, SchemaType>>;
   readonly migrates: boolean;
 }
+
+type ItemType = "text" | "number" | "boolean" | "bytes" | "json";
+export type SchemaType = ItemType | `${ItemType | "unknown"}[]`;
 
 /** A register that starts as `null` is `unknown`. */
 export type FieldType = "text" | "number" | "boolean" | "json" | "table" | "unknown";

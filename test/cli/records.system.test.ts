@@ -30,8 +30,7 @@ test("columns fill the fields of records, and an export has those that were writ
   assert.deepEqual((JSON.parse(line) as { state: unknown }).state, { profile: written });
 
   const copied = await run("import -", line.replace('"ann"', '"bob"').replace("zip", "zpi"));
-  assert.match(copied.stderr, /no field 'zpi' \(did you mean 'zip'/);
-  assert.deepEqual(await node.get("user", "bob").profile(), { ...written, age: 18, zip: "" });
+  assert.match(`${copied.how} ${copied.stderr}`, /^1 .*unknown field 'zpi' \(did you mean 'zip'/s);
 
   assert.match((await importCsv("key,zip\na,1\n")).stderr, /profile\.zip or billing\.zip/);
   assert.match((await importCsv("key,profile,age\na,{},1\n")).stderr, /second column/);

@@ -1,6 +1,6 @@
 /** Schemas that cannot work are refused when they are defined, or else at their first use. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import * as v from "valibot";
 import { z } from "zod";
 import { outputOf, type Misfit } from "../../src/definition/checks/value-schema.ts";
@@ -17,6 +17,9 @@ class Member {
 }
 const asMember = z.object({ strikes: z.int().default(0) }).transform(() => new Member());
 const seconds = () => Math.floor(Date.now() / 1_000);
+/** The tests stop the clock here, because a default counts as the time of loading only for seconds. */
+const loadedAt = 1_790_000_000_500;
+const stopClock = (t: TestContext) => t.mock.timers.enable({ apis: ["Date"], now: loadedAt });
 const jsonSchema = { type: "object", properties: { up: { type: "number" } } };
 
 const mistakes: [keyof Untyped, unknown[], RegExp][] = [
@@ -36,15 +39,17 @@ const mistakes: [keyof Untyped, unknown[], RegExp][] = [
   ["map", [v.objectAsync({ up: v.number() })], /returns a promise/],
   ["register", [asMember, { strikes: 0 }], /Member is not a value/],
   ["record", [z.object({ at: z.int().default(seconds) })], /initial\.at: .* the clock/],
-  ["record", [z.object({ at: z.number().default(Date.now()) })], /initial\.at: .* the clock/],
+  ["record", [z.object({ at: z.number().default(loadedAt) })], /initial\.at: .* the clock/],
 ];
 
-test("a kind refuses what it would ignore, and a schema that would fail every use", () => {
+test("a kind refuses what it would ignore, and a schema that would fail every use", (t) => {
+  stopClock(t);
   for (const [kind, given, message] of mistakes)
     assert.throws(() => untyped[kind](...given), { code: "invalid_argument", message }, kind);
 });
 
-test("a stored release with such a mistake still loads, and its flaw is named", () => {
+test("a stored release with such a mistake still loads, and its flaw is named", (t) => {
+  stopClock(t);
   const modules = forStoredCode({ latticework: { crdt, defineFunction } });
   const stored = (modules["latticework"] as { crdt: Untyped }).crdt;
   for (const [kind, given, message] of mistakes) {
@@ -74,7 +79,8 @@ function firstUseOf(schema: StandardSchema, row: Value) {
   return { output: outputOf(schema, row), flaws: schemaFlawsOf(registry) };
 }
 
-test("a default that depends on the clock is refused at its first use, however coarse it is", () => {
+test("a default that depends on the clock is refused at its first use, however coarse it is", (t) => {
+  stopClock(t);
   const { Temporal } = globalThis as unknown as { Temporal: { Now: { plainDateISO(): object } } };
   const realDate = Date;
   for (const column of [

@@ -229,6 +229,103 @@ test("migrate fails if it leaves a value that it wrote unfit", async (t) => {
   }
 });
 
+/** Stores a value in every field with a newer schema, and then returns to an older one. */
+async function rolledBack(t: TestContext, Older: StandardSchema<any, any>, data: object) {
+  const shapeOf = (inner: any) => {
+    const Day = z.object({
+      up: z.number().default(0),
+      note: z.string().default(""),
+      data: inner.nullable().default(null),
+    });
+    return checkedWith({ Day, Settings: Day });
+  };
+  const key = await keyWith(t, shapeOf(z.any()), 3);
+  await key.run(writeAll({ up: 1, data }));
+  await key.deploy(shapeOf(Older));
+  /** Checks what is stored in every field. */
+  async function expect(wanted: unknown): Promise<void> {
+    await key.deploy(shapeOf(z.any()));
+    for (const [place, , read] of Object.values(fields))
+      assert.deepEqual((await key.ask(read!)).data, wanted, place);
+    await key.deploy(shapeOf(Older));
+  }
+  return { ...key, expect };
+}
+
+const Order = z.object({
+  address: z.object({ city: z.string() }).nullable(),
+  lines: z.array(z.object({ sku: z.string() })),
+});
+const order = { credit: 80, address: { city: "Graz", zip: "8010" }, lines: [{ sku: "a", off: 5 }] };
+const movedTo = (city: string) => ({ address: { city }, lines: [{ sku: "a" }] });
+
+test("a value that is read and written back keeps the columns that the schema hid, at any depth", async (t) => {
+  const key = await rolledBack(t, Order, order);
+  for (const [, write, ...reads] of Object.values(fields))
+    for (const read of reads)
+      await key.run((state) => {
+        for (const city of ["Linz", "Wien"]) {
+          write(state, { ...(read(state) as object), data: movedTo(city) });
+          assert.deepEqual((reads[0]!(state) as any).data, movedTo(city));
+        }
+      });
+  await key.expect({ ...order, address: { city: "Wien", zip: "8010" } });
+  for (const [, write, read] of Object.values(fields))
+    await key.run((s) =>
+      write(s, { ...(read!(s) as object), data: { ...movedTo(""), address: null } }),
+    );
+  await key.expect({ ...order, address: null });
+});
+
+test("a changed array with hidden columns is refused, and a write without a read drops them", async (t) => {
+  const key = await rolledBack(t, Order, order);
+  const data = { ...movedTo("Graz"), lines: [{ sku: "b" }, { sku: "a" }] };
+  for (const [place, write, read] of Object.values(fields))
+    await assert.rejects(
+      key.run((state) => write(state, { ...(read!(state) as object), data })),
+      (error: any) =>
+        error.message.includes(`${place}.data.lines.0.off: the write changes an array`),
+    );
+  await key.expect(order);
+  await key.run(writeAll({ up: 1, data }));
+  await key.expect(data);
+});
+
+test("deleting a value drops its hidden columns, although it was read", async (t) => {
+  const key = await rolledBack(t, Order, order);
+  await key.run((state) => {
+    for (const [, , read] of Object.values(fields)) read!(state);
+    state.days.delete(1);
+    state.hosts.clear();
+    for (const map of [state.cells, state.records]) map.delete("a");
+    for (const name of ["days", "hosts", "cells", "records"])
+      fields[name]![1](state, { up: 1, data: movedTo("Wien") });
+  });
+  await key.run((s) =>
+    ["last", "settings"].forEach((name) => fields[name]![1](s, { up: 1, data: movedTo("Wien") })),
+  );
+  await key.expect(movedTo("Wien"));
+});
+
+test("a column that the schema renames is not kept, because it would override the new one", async (t) => {
+  const renamed = (row: any) => ("prio" in row ? { ...row, priority: row.prio } : row);
+  const Item = z.preprocess(renamed, z.object({ priority: z.number() }));
+  const Older = z.object({ one: Item, all: z.array(Item) });
+  const key = await rolledBack(t, Older, { one: { prio: 1, newer: true }, all: [{ prio: 1 }] });
+  const data = { one: { priority: 2 }, all: [{ priority: 2 }] };
+  for (const [, write, read] of Object.values(fields))
+    await key.run((state) => write(state, { ...(read!(state) as object), data }));
+  await key.expect({ ...data, one: { priority: 2, newer: true } });
+});
+
+test("a write says that a property which is undefined counts as missing", async (t) => {
+  const key = await keyWith(t, { days: crdt.table(v.object({ a: v.undefinedable(v.number()) })) });
+  await assert.rejects(
+    key.run((state) => state.days.set(1, { a: undefined })),
+    /undefined counts as missing/,
+  );
+});
+
 test("update writes only its fields, so a merge can break a rule, and another update mends it", async (t) => {
   const Span = z
     .object({ from: z.number().default(0), to: z.number().default(10) })

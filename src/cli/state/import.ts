@@ -121,9 +121,7 @@ async function rowsOf(
   if (name === undefined) return undefined;
   const page = `fields/${encodeURIComponent(name)}`;
   const types = await cluster.next().get<FieldTypes>(page);
-  const rows = await openRows(path, types, { ...flags, function: name }, (note) =>
-    terminal.comment(printable(note)),
-  );
+  const rows = await openRows(path, types, { ...flags, function: name });
   if (rows.header !== undefined && rows.header.line > 1)
     terminal.comment(`The header is line ${rows.header.line}; what is above it is skipped.`);
   if (types.migrates && fromVersion === undefined)

@@ -62,8 +62,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next(["state", "get", written, ...node]);
 };
 
-function tellCaveats(terminal: Terminal, { stranded, warning, notRestored }: Rewound): void {
-  if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
+function tellCaveats(terminal: Terminal, { warning, notRestored }: Rewound): void {
   if (warning !== undefined) terminal.caveat({ warning }, warning);
   if (notRestored !== undefined) terminal.caveat({ notRestored }, notRestoredText(notRestored));
 }
@@ -83,7 +82,7 @@ async function confirmed(
     const message = `${name} had no state at ${instantText(at)}: choose another time`;
     throw new LatticeError("not_found", message);
   }
-  if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
+  if (stranded !== undefined) throw new LatticeError("failed_precondition", strandedText(stranded));
   const question = rewindWarning(name, at);
   if (await terminal.confirm(question)) return at;
   throw new UsageError(`${question} To confirm, add --yes`);

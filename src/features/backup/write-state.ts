@@ -48,8 +48,7 @@ import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-
 import type { PartRows } from "../../state/whole-tables.ts";
 import { codeFunction } from "../deploy/code-store.ts";
 import { claimsFromPlain, hasClaims } from "../unique/claims.ts";
-import { checkSchemas } from "./import-schemas.ts";
-import { warningsFor } from "./import-warnings.ts";
+import { examine, rejectionFor, type Examination } from "./import-doubts.ts";
 import { bytesOf, importedTables } from "./imported-rows.ts";
 import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
 import type { AnyEntry, LazyEntry, StateTimer } from "./state-entry.ts";
@@ -64,7 +63,7 @@ export interface WriteOptions {
   readonly replaceBefore?: number;
   /**
    * Whether the key keeps its timers and expiry, because the entry is a row of a table and says
-   * nothing of them.
+   * nothing of them. Such an entry may also have a `null` in any field.
    */
   readonly leavesTimers?: boolean;
   /**
@@ -143,8 +142,30 @@ export async function writeState(
   const key = await checkedKey(writing, entry, leavesTimers);
   const before = replaceBefore * hybridTicksPerMs;
   const how = { before, isOneOfMany, isDryRun, isUnedited: isUnedited === true, warn };
-  const adoption = await adopt(writing, name, key, how);
-  if (adoption === "written") key.warnings?.forEach((message) => warn?.(message));
+  return adoptUnlessDoubted(writing, name, key, how);
+}
+
+type How = Omit<AdoptInput, "state"> & { readonly warn: WriteOptions["warn"] };
+
+async function adoptUnlessDoubted(
+  writing: Writing,
+  name: EntityName,
+  key: CheckedKey,
+  how: How,
+): Promise<Adoption> {
+  const { before, isOneOfMany, warn } = how;
+  const { doubts = [], warnings = [] } = key;
+  const dry = { before: 0, isOneOfMany, isDryRun: true, warn: undefined };
+  const rejection = await rejectionFor(doubts, key.state, (state) =>
+    adopt(writing, name, { state, tables: [] }, dry),
+  );
+  // An entry that would not be stored anyway needs no correction.
+  const adoption = await adopt(writing, name, key, rejection ? { ...dry, before } : how);
+  if (adoption !== "written") return adoption;
+  if (rejection) throw rejection;
+  for (const { problem } of doubts)
+    warn?.(`${problem}; it is stored, because it comes from an export`);
+  for (const warning of warnings) warn?.(warning);
   return adoption;
 }
 
@@ -188,11 +209,10 @@ export async function writeFields(
 }
 
 /** An imported key: its tables, and the rest of its state. */
-interface CheckedKey {
+interface CheckedKey extends Partial<Examination> {
   readonly state: WholeState;
   readonly tables: readonly TableRows[];
   readonly failedTasks?: readonly PartRows[];
-  readonly warnings?: readonly string[];
 }
 
 async function checkedKey(
@@ -213,9 +233,8 @@ async function checkedKey(
   // An empty state deletes its key, which a version or its old claims would keep alive.
   if (Object.keys(state.fields).length + tables.length === 0)
     return { state: { ...state, about: [...state.about!, claimsField] }, tables };
-  const versioned = withVersion(state, entry);
-  const misfits = await checkSchemas(definition, entry, { fields: state.fields, tables }, platform);
-  return { state: versioned, tables, warnings: [...warningsFor(definition, entry), ...misfits] };
+  const key = { state: withVersion(state, entry), tables };
+  return { ...key, ...(await examine(definition, entry, key, { platform, isRow: leavesTimers })) };
 }
 
 function withClaims(state: WholeState, entry: LazyEntry): WholeState {
@@ -241,7 +260,7 @@ function adopt(
   writing: Writing,
   name: EntityName,
   { state, tables, failedTasks = [] }: CheckedKey,
-  { warn, ...how }: Omit<AdoptInput, "state"> & { readonly warn: WriteOptions["warn"] },
+  { warn, ...how }: How,
 ): Promise<Adoption> {
   const { caller } = writing;
   const { isDryRun } = how;

@@ -15,8 +15,8 @@ import { migrate, migrationSite, tryMigration } from "./migration.ts";
 import { emptyHandler, migrateOperation, migrationStorer } from "./store.ts";
 
 const changesAgain =
-  "migrate would change these fields again if it ran again, as it does after older code has written a key, " +
-  "in a rolling deploy or a rollback: let it fill new fields, and leave the old ones as they are";
+  "migrate would change these fields again if it ran again, so it will fail for keys that older code writes " +
+  "in a rolling deploy or after a rollback: let it fill new fields, and leave the old ones as they are";
 
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {

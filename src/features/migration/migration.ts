@@ -2,8 +2,8 @@
  * Runs a function's `migrate` on state that older code wrote last: before every turn that finds
  * such state, and for watchers. `state/envelope/code-version.ts` records which code wrote last.
  *
- * Old and new nodes both serve during a deploy, so `migrate` may have to run again. To tell its
- * author what that would do, each run is followed by a trial run, whose changes are discarded.
+ * Old and new nodes both serve during a deploy, so `migrate` may have to run again. To see what
+ * that would do, each run is followed by a trial run, whose changes are discarded.
  */
 import { notAtOnce } from "../../definition/migration.ts";
 import { noop } from "../../model/empty.ts";
@@ -11,12 +11,14 @@ import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
+import { pastOf } from "../../state/envelope/code-version.ts";
 import { stateShape } from "../../state/drafts/state-shape.ts";
+import { migrationIn } from "../../state/migrations.ts";
 import { checkKind } from "../../state/other-kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { checkUnsaved } from "../../runtime/turns/unsaved-changes.ts";
-import { checkSecondRun, type Run } from "./second-run.ts";
+import { checkSecondRun, refuseRepetition, type Run } from "./second-run.ts";
 
 type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition" | "userCode">;
 
@@ -24,7 +26,8 @@ type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition" | "user
  * Migrates the state in a draft to its function's current version. Returns the names of the fields
  * that a second run would change again.
  * @param entity the entity that the draft was made from
- * @throws whatever `migrate` throws; DataError for a change that would lose or duplicate data
+ * @throws whatever `migrate` throws; DataError for a change that would lose or duplicate data, or
+ *   that the state has had before
  */
 export function migrate(
   draft: Draft,
@@ -54,13 +57,15 @@ export function migrate(
     const first = runApart(draft);
     const again = new Draft({ entity: first.migration.result, shape, writer: 0, hybridTime: 0 });
     const unsettled = checkSecondRun(shape, first, () => runApart(again));
+    first.migration.unrepeatable = unsettled;
+    refuseRepetition(first.migration, from, pastOf(entity));
     draft.buildOn(first.migration);
     return unsettled;
   });
 }
 
 /** Stands for a primary's term. Its commits are applied only to copies. */
-const trialWriter = 2 ** 52;
+export const trialWriter = 2 ** 52;
 
 /**
  * Migrates a copy of an entity as a handler would, or returns `undefined` if it needs no migration.
@@ -75,8 +80,9 @@ export function tryMigration(entity: Entity, registered: Migrated) {
   const repeated = migrate(draft, entity, registered);
   checkUnsaved(draft);
   const migrated = entity.clone();
-  migrated.apply(draft.finish()!);
-  return { from, migrated, repeated };
+  const commit = draft.finish()!;
+  migrated.apply(commit);
+  return { from, migrated, repeated, operations: migrationIn(commit.operations)?.operations ?? [] };
 }
 
 export function migrationSite({ name }: Entity): CodeSite {

@@ -1,4 +1,4 @@
-/** Finds out what `migrate` would do if it ran again on its own result. */
+/** Finds out what `migrate` would do if it ran again on its own result, and refuses such a run if it does harm. */
 import { sameValue } from "../../codec/same-value.ts";
 import type { MapKind, Shape } from "../../definition/kinds.ts";
 import { DataError } from "../../model/data-error.ts";
@@ -7,6 +7,7 @@ import { winner } from "../../state/crdt/cell-entry.ts";
 import { asCell } from "../../state/crdt/dict-node.ts";
 import { fieldKey, leafOf, tagOf } from "../../state/crdt/field-tag.ts";
 import type { AnyKind } from "../../state/any-kind.ts";
+import { writtenFieldsOf, type Past } from "../../state/envelope/code-version.ts";
 import type { MigrationDraft } from "../../state/drafts/migration-draft.ts";
 
 /** One run of `migrate`. */
@@ -41,6 +42,31 @@ export function checkSecondRun(shape: Shape, first: Run, runAgain: () => Run): r
     if (!isEqual(before, after) || overwrites(second.migration, field)) changed.push(name);
   }
   return changed;
+}
+
+/**
+ * Refuses a run on a state that has had a higher version than `from`, unless the run can be repeated.
+ * Its own trial cannot show that for a migration that empties the field that it reads, so the trial of
+ * the first run counts too.
+ * @throws DataError that names the fields
+ */
+export function refuseRepetition(
+  { operation, unrepeatable: found }: MigrationDraft,
+  from: number,
+  { reached, unrepeatable = {} }: Past,
+): void {
+  if (reached <= from) return;
+  const marked = writtenFieldsOf(operation.operations).filter(
+    (name) => Object.hasOwn(unrepeatable, name) && unrepeatable[name]! > from,
+  );
+  const fields = [...new Set([...found, ...marked])].join(", ");
+  if (fields === "") return;
+  throw new DataError(
+    "invalid_argument",
+    undefined,
+    `older code has written this key since it had the newer version, and migrate would change ${fields} a second time: ` +
+      "let it skip the values that it has converted, or import the key with its right version",
+  );
 }
 
 /** Whether a migration writes a new value into a field. The plain value of a table is only its size. */

@@ -69,13 +69,13 @@ export class CellDraft implements DraftNode {
   }
 
   plain(): Value | undefined {
-    if (this.#written !== undefined) return showValue(this.#written);
+    if (this.#written !== undefined) return showValue(this.place.readOwn(this.#written));
     return this.place.readAll(plainOfCell(this.place.kind, this.#committed()));
   }
 
   /** The register's value. Copy it before passing it to user code. */
   stored(): Value {
-    if (this.#written !== undefined) return this.#written;
+    if (this.#written !== undefined) return this.place.readOwn(this.#written);
     return this.place.readAgain(storedInRegister(this.place.kind, this.#committed()));
   }
 

@@ -10,8 +10,15 @@ import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
 import type { AnyKind } from "../any-kind.ts";
 import { utf8Length } from "../../codec/utf8.ts";
-import { readWithSchema, withSchemas, writtenWithSchema } from "../schemas.ts";
+import {
+  hasSchema,
+  readWithSchema,
+  withSchemas,
+  writtenWithSchema,
+  type Site,
+} from "../schemas.ts";
 import { Copies } from "./copies.ts";
+import { HiddenColumns } from "./hidden-columns.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import type { Path } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
@@ -75,7 +82,17 @@ export class Place {
   read(stored: Value, key?: string): Value {
     const { kind, scope } = this;
     if (kind["~schema"] === undefined || scope.schemas === "stored") return stored;
-    return readWithSchema(this, stored, key, scope.schemas === "migrating");
+    const output = readWithSchema(this, stored, key, scope.schemas === "migrating");
+    this.#noteRead(this, key, stored, output);
+    return output;
+  }
+
+  /** Returns a value that this turn has written as user code sees it, without the columns that it has kept. */
+  readOwn<T extends Value | undefined>(written: T): T {
+    const { hiddenColumns } = this.scope;
+    return written === undefined || hiddenColumns === undefined
+      ? written
+      : (hiddenColumns.visible(written) as T);
   }
 
   /** Like `read`, but returns the same object while the value stays, as `Copies` requires. */
@@ -92,15 +109,27 @@ export class Place {
   readAll<T extends Value | undefined>(plain: T, key?: string): T {
     const { schemas } = this.scope;
     if (plain === undefined || schemas === "stored") return plain;
-    return withSchemas(this, plain, { key, isMigrating: schemas === "migrating" }) as T;
+    if (!hasSchema(this.kind)) return plain;
+    const onRead = this.#noteRead.bind(this);
+    return withSchemas(this, plain, { key, isMigrating: schemas === "migrating", onRead }) as T;
+  }
+
+  #noteRead(site: Site, key: string | undefined, stored: Value, read: Value): void {
+    const { scope } = this;
+    if (read === stored || !scope.mayWrite || scope.schemas !== "checked") return;
+    (scope.hiddenColumns ??= new HiddenColumns()).noteRead(site, key, { stored, read });
   }
 
   /**
-   * Returns what to store for a value that user code writes.
-   * @throws DataError `invalid_argument` if the field's schema rejects the value
+   * Returns what to store for a value that user code writes. If that has read the value here, the
+   * columns that the schema has hidden from it stay.
+   * @throws DataError `invalid_argument` if the field's schema rejects the value, or they cannot stay
    */
   written(value: Value, key?: string): Value {
-    return this.scope.schemas === "migrating" ? value : writtenWithSchema(this, value, key);
+    const { schemas, hiddenColumns } = this.scope;
+    if (schemas === "migrating") return value;
+    const output = writtenWithSchema(this, value, key);
+    return hiddenColumns === undefined ? output : hiddenColumns.restore(this, key, output);
   }
 
   /** The name of the entity, for error messages. */

@@ -184,7 +184,7 @@ export class ElementsDraft implements DraftNode {
 
   #stored(key: string, node?: StateNode): Value | undefined {
     const change = this.#changes?.get(key);
-    if (change !== undefined) return change.value;
+    if (change !== undefined) return this.place.readOwn(change.value);
     const cell = asCell(node ?? this.#committed()?.get(key));
     return cell === undefined ? undefined : this.place.readAgain(winner(cell).value, key);
   }

@@ -1,6 +1,7 @@
 /** A finished run of `migrate`, on which the rest of a turn builds. */
 import { LatticeError } from "../../model/error.ts";
 import type { Entity } from "../entity.ts";
+import type { Past } from "../envelope/code-version.ts";
 import { holds, isSuperseded, migrated, versionWith } from "../migrations.ts";
 import type { MigrationOperation } from "../operation.ts";
 import type { CopyPlace } from "./copies.ts";
@@ -15,6 +16,8 @@ export class MigrationDraft {
   readonly result: Entity;
   /** How many bytes the migration adds to the entity's tables. */
   readonly tableGrowth: number;
+  /** The fields that a second run would change again, once that has been tried. */
+  unrepeatable: readonly string[] = [];
   readonly #storedDigest: number;
 
   constructor(operation: MigrationOperation, scope: Scope, unsaved: CopyPlace | undefined) {
@@ -24,6 +27,15 @@ export class MigrationDraft {
     this.result = migrated(scope.entity, operation);
     this.tableGrowth = this.result.contents.tableBytes - scope.entity.contents.tableBytes;
     this.#storedDigest = scope.entity.digest;
+  }
+
+  /** What the state must remember of this migration. */
+  get past(): Past {
+    const { version } = this.operation;
+    return {
+      reached: version,
+      unrepeatable: Object.fromEntries(this.unrepeatable.map((name) => [name, version])),
+    };
   }
 
   /**

@@ -8,6 +8,7 @@ import type { WriterId } from "../../model/ids.ts";
 import type { Copies } from "./copies.ts";
 import { isPresent, type StateNode } from "../crdt/dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
+import type { HiddenColumns } from "./hidden-columns.ts";
 import type { Entity } from "../entity.ts";
 import type { Path } from "../operation.ts";
 import type { CursorCipher } from "../tables/row-page.ts";
@@ -26,6 +27,10 @@ export class Scope {
    * first reads an object, array or bytes.
    */
   copies: Copies | undefined;
+  /** Whether code has got the writable state, and so may write back what it reads. */
+  mayWrite = false;
+  /** Made when such code first reads a value that its schema changes. */
+  hiddenColumns: HiddenColumns | undefined;
   /** Encrypts the cursors of tables, if a handler or a query uses this scope. */
   cursors: CursorCipher | undefined = undefined;
   /**
@@ -66,6 +71,7 @@ export class Scope {
   /** Notes that the handler has asked to remove a place, or one key of it. */
   noteRemoval(place: Path, key?: string): void {
     this.copies?.noteWrite(key === undefined ? place : [...place, key]);
+    this.hiddenColumns?.forget(key === undefined ? place : [...place, key]);
     if (this.confirmed === undefined) return;
     const path = key === undefined ? place : [...place, key];
     if (isPresent(this.confirmed.contents.at(path)) && !isPresent(this.entity.contents.at(path)))

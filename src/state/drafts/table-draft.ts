@@ -215,7 +215,7 @@ export class TableDraft implements DraftNode {
   /** A row's value. With `isTracked`, it is the same object for as long as the row is unchanged. */
   #stored(key: string, isTracked: boolean, decoded?: CellEntry): Value | undefined {
     const change = this.#changes?.get(key);
-    if (change !== undefined) return change.value;
+    if (change !== undefined) return this.place.readOwn(change.value);
     const cell = decoded ?? this.#committed().rawCell(key);
     if (cell === undefined) return undefined;
     const { writer, sequence, value: held } = winner(cell);

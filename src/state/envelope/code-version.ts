@@ -7,10 +7,12 @@
  * would not show which code made them. There are two kinds of stamp:
  *
  * - An *exact* stamp is `[version]`. A fork's commits carry their version, and the primary that
- *   merges them corrects the stamp (`../forks/refit-commit.ts`).
+ *   merges them corrects the stamp (`../forks/refit-commit.ts`). If the state has a `Past` that its
+ *   version does not tell, the stamp is `{ version, reached, unrepeatable }`.
  * - The older stamp, `version` or `[version, fork commits]`, is only read: clusters before format 11
  *   stored it. It is valid until another fork commit arrives, not counting those of the reader.
  */
+import { isPlainObject } from "../../model/any-realm.ts";
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import { isTermWriter } from "../../model/writer.ts";
@@ -56,13 +58,45 @@ export function versionIn(
   return lowest;
 }
 
-export function exactStamp(version: number): Value {
-  return [version];
+/** What tells whether a run of `migrate` would be its second on a state, and would do harm. */
+export interface Past {
+  /** The highest version that the state has had. */
+  readonly reached: number;
+  /** The fields that a migration would have changed again, each with the version to which it led. */
+  readonly unrepeatable?: Readonly<Record<string, number>>;
+}
+
+export function pastOf({ contents }: Pick<Stamped, "contents">): Past {
+  return joined(
+    entriesOf(asCell(contents.getHidden(versionField))).map(({ value }) => pastIn(value)),
+  );
+}
+
+export function pastIn(stamp: Value | undefined): Past {
+  if (isPlainObject(stamp)) return stamp as unknown as Past;
+  return { reached: exactVersionIn(stamp) ?? oldestVersion };
+}
+
+function joined(pasts: readonly Past[]): Required<Past> {
+  const marks = pasts.flatMap(({ unrepeatable = {} }) => Object.entries(unrepeatable));
+  return {
+    reached: Math.max(oldestVersion, ...pasts.map(({ reached }) => reached)),
+    unrepeatable: Object.fromEntries(marks.sort(([, one], [, other]) => one - other)),
+  };
+}
+
+/** The stamp of a state of this version that has all these pasts. */
+export function exactStamp(version: number, ...pasts: readonly Past[]): Value {
+  if (pasts.length === 0) return [version];
+  const { reached, unrepeatable } = joined([{ reached: version }, ...pasts]);
+  const isPlain = reached === version && Object.keys(unrepeatable).length === 0;
+  return isPlain ? [version] : { version, reached, unrepeatable };
 }
 
 /** The version in an exact stamp, or `undefined` for any other value. */
 export function exactVersionIn(stamp: Value | undefined): number | undefined {
-  return Array.isArray(stamp) && stamp.length === 1 ? (stamp[0] as number) : undefined;
+  if (Array.isArray(stamp)) return stamp.length === 1 ? (stamp[0] as number) : undefined;
+  return isPlainObject(stamp) ? (stamp["version"] as number) : undefined;
 }
 
 export function hasExactStamp({ contents }: Stamped): boolean {
@@ -83,6 +117,12 @@ export function isStamping(operation: Operation): boolean {
 /** Whether an operation changes a user's field, rather than a timer, the expiry or the like. */
 export function writesState(operation: Operation): boolean {
   return "path" in operation ? !isHiddenField(operation.path[0]!) : operation.type === "text";
+}
+
+/** The names of the fields that operations change, except for texts, lists and documents. */
+export function writtenFieldsOf(operations: readonly Operation[]): string[] {
+  const keys = new Set(operations.flatMap((each) => ("path" in each ? each.path[0]! : [])));
+  return [...keys].map((key) => key.slice(key.indexOf("/") + 1));
 }
 
 function olderVersionIn(stamp: Value, context: CausalVector, reader: WriterId): number {

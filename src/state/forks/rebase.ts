@@ -13,6 +13,7 @@ import {
   exactStamp,
   hasExactStamp,
   isStamping,
+  pastOf,
   stamping,
   versionOf,
 } from "../envelope/code-version.ts";
@@ -93,7 +94,7 @@ class Replay {
     );
     // Unlike a primary's commits, each commit of a fork states its version.
     if (hasExactStamp(this.#original) && !others.some(isStamping))
-      others.push(stamping(exactStamp(versionOf(this.#original)), writer));
+      others.push(stamping(exactStamp(versionOf(this.#original), pastOf(this.#original)), writer));
     const operations = [
       ...(migration ? [migration] : []),
       ...retarget(others, dot, incarnation === rebased.incarnation ? rebased : undefined),

@@ -5,6 +5,7 @@
  */
 import type { WriterId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
+import type { Value } from "../../model/value.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
 import { refittedEdits, renamingDocument } from "../documents/refit.ts";
@@ -18,9 +19,13 @@ import {
   hasExactStamp,
   isStamping,
   oldestVersion,
+  pastIn,
+  pastOf,
   stamping,
   versionOf,
   writesState,
+  writtenFieldsOf,
+  type Past,
 } from "../envelope/code-version.ts";
 import { readTimer, timerIn, timerValue, withTimeOf } from "../envelope/timers.ts";
 import {
@@ -61,10 +66,10 @@ export function refitted(entity: Target, commit: CommitLike): Uint8Array | undef
   if (operations.some(setsTimer))
     operations = operations.map((each) => (setsTimer(each) ? caughtUp(entity, each) : each));
   if (migration !== undefined) operations = operations.with(0, migration);
-  const version = mergedVersion(entity, decoded);
-  if (version !== undefined) {
+  const stamp = mergedStamp(entity, decoded);
+  if (stamp !== undefined) {
     const others = operations.filter((operation) => !isStamping(operation));
-    operations = [...others, stamping(exactStamp(version), writer, entity)];
+    operations = [...others, stamping(stamp, writer, entity)];
   }
   if (operations === decoded.operations) return undefined;
   return writeDelta({ incarnation, hybridTime, begins, operations, sequence });
@@ -118,16 +123,42 @@ function dotsIn(seen: Seen, isOfMigration: boolean): (readonly [WriterId, number
   );
 }
 
-/** The entity's version after the merge, or `undefined` if the commit can keep its own stamp. */
-function mergedVersion(entity: Target, commit: StateCommit): number | undefined {
+/** The entity's stamp after the merge, or `undefined` if the commit can keep its own. */
+function mergedStamp(entity: Target, commit: StateCommit): Value | undefined {
   const { operations, hybridTime } = commit;
   const stamp = operations.find(isStamping) as WriteOperation | undefined;
   const carried = exactVersionIn(stamp?.value);
   if (carried === undefined && !hasExactStamp(entity)) return undefined;
   const theirs = carried ?? oldestVersion;
+  const writes = operations.some(writesState);
+  const theirPast = pastIn(stamp?.value);
+  if (entity.isBlank || (writes && entity.hasExpired(hybridTimeToMs(hybridTime))))
+    return exactStamp(theirs, theirPast);
+  return joinedStamp(entity, operations, [theirs, theirPast]);
+}
+
+/** The stamp of state that has both the entity's writes and those of a fork's commit. */
+function joinedStamp(
+  entity: Target,
+  operations: readonly Operation[],
+  [theirs, theirPast]: readonly [number, Past],
+): Value {
   const migration = migrationIn(operations);
   const ours = migration === undefined ? versionOf(entity) : versionWith(entity, migration);
-  if (entity.isBlank) return theirs;
-  if (!operations.some(writesState)) return ours;
-  return entity.hasExpired(hybridTimeToMs(hybridTime)) ? theirs : Math.min(ours, theirs);
+  const writes = operations.some(writesState);
+  const isApplied = migration !== undefined && !isSuperseded(entity, migration);
+  const pasts = [pastOf(entity), { reached: ours }];
+  if (isApplied || (writes && carriesOver(theirPast, operations))) pasts.push(theirPast);
+  return exactStamp(writes ? Math.min(ours, theirs) : ours, ...pasts);
+}
+
+/**
+ * Whether a fork's writes bring its past along, although its migration is not applied. If that could not
+ * be repeated, they do so only by writing a field that it has converted.
+ */
+function carriesOver({ unrepeatable = {} }: Past, operations: readonly Operation[]): boolean {
+  const converted = Object.keys(unrepeatable);
+  return (
+    converted.length === 0 || writtenFieldsOf(operations).some((name) => converted.includes(name))
+  );
 }

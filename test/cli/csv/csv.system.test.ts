@@ -164,15 +164,23 @@ test("the command imports CSV, and says what is doubtful in it and in JSON lines
     await state(...csv, "--replace", "now", "--dry-run"),
     /not for null: cents.*Next: .*--yes --replace/s,
   );
-  const piped = await runCli(
-    ["state", "import", "-", "--function", "account", "--node", node.address],
-    { input: 'id,cents,tags\nbob,1.250,"{a,b}"\n' },
-  );
-  assert.match(piped.stderr, /1.250 is read as 1.25/);
+  const pipe = (...flags: string[]) =>
+    runCli(["state", "import", "-", "--function", "account", ...flags, "--node", node.address], {
+      input: 'id,cents,tags\nbob,1.250,"{a,b}"\n',
+    });
+  assert.match((await pipe()).stderr, /may be 1.250 or 1250: add --decimal/);
+  await pipe("--decimal", ".");
   assert.match(await state("export"), /"bob".*"cents":1.25,"tags":\["a","b"\]/);
   writeFileSync(file, '{"function":"account","key":"ann","state":{"euros":"7"}}\n'.repeat(2));
+  const replace = ["import", "--replace", file, "--dry-run"];
   assert.match(
-    await state("import", "--replace", file, "--dry-run"),
-    /^0 1 key would be.*no version.*is a string.*skipped.*Next: .*--replace/s,
+    await state(...replace),
+    /^1 0 keys would be.*no version.*--from-version account=2/s,
   );
+  assert.match(await state(...replace, "--from-version", "2"), /^1 0 keys would be.*is a string/s);
+  writeFileSync(
+    file,
+    '{"function":"account","key":"ann","version":2,"state":{"euros":7}}\n'.repeat(2),
+  );
+  assert.match(await state(...replace), /^0 1 key would be.*skipped.*Next: .*--replace/s);
 });

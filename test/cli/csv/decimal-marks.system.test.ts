@@ -7,23 +7,24 @@ import { readerOf } from "./read-rows.ts";
 
 const fields = { a: "number", b: "number" } as const;
 
-/** Returns what becomes of the first cell of column `a`, and what the user is told. */
+/** Returns what becomes of the first cell of column `a`. */
 async function firstOf(delimiter: string, a: readonly string[], b: readonly string[] = []) {
-  const notes: string[] = [];
   const rows = a.map((cell, at) => [`k${at}`, `"${cell}"`, `"${b[at] ?? ""}"`]);
   const file = [["key", "a", "b"], ...rows].map((row) => row.join(delimiter)).join("\n");
-  const entries = await readerOf({ fields }, notes)(file);
+  const entries = await readerOf({ fields })(file);
   const first = entries[0] as string | { state: { a: number } };
   assert.equal(entries.length, a.length);
-  if (typeof first !== "string") return [first.state.a, ...notes];
+  if (typeof first !== "string") return [first.state.a];
   assert.match(first, /--decimal/);
   return ["refused"];
 }
 
 const many = (cell: string): string[] => Array.from({ length: 2_500 }, () => cell);
 
-test("a decimal mark is not taken from another column, a minority or the first rows", async () => {
+test("a decimal mark is neither guessed, nor taken from another column, a minority or the first rows", async () => {
   const files: Parameters<typeof firstOf>[] = [
+    [",", ["1.234", "7"]],
+    [",", ["12.500", "3.250"], ["48.137154", "47.5"]],
     [";", ["12.500", "3.250"], ["48.137154", "47.5"]],
     [";", ["1,200", "3"], ["2,5", "3,5"]],
     [",", ["12.500", "3"], ["2,5", "3,5"]],
@@ -38,15 +39,12 @@ test("a decimal mark is not taken from another column, a minority or the first r
   for (const file of files) assert.deepEqual(await firstOf(...file), ["refused"], file[1][0]);
 });
 
-test("most numbers of a column settle its mark, and commas between cells suggest a point", async () => {
+test("most numbers of a column settle its mark, and one is enough for a point between commas", async () => {
   assert.deepEqual(await firstOf(",", ["1.250", "1.25", "3", "4"]), [1.25]);
   assert.equal((await firstOf(",", ["1,200", "1,200.50", "3.5"]))[0], 1_200);
-  const note = (value: number, mark: string) =>
-    `In the column 'a', 1.234 is read as ${value}. If that is wrong, import again with --decimal ${mark} and --replace.`;
-  assert.deepEqual(await firstOf(",", ["1.234", "7"]), [1.234, note(1.234, ",")]);
-  assert.deepEqual(await firstOf(";", ["1.234", "1.25"], ["2,5"]), [1.234, note(1.234, ",")]);
+  assert.deepEqual(await firstOf(";", ["1.234", "1.25"], ["2,5"]), [1.234]);
   const late = ["1.234", ...many("7"), ...many("2,5"), ...many("3,5")];
-  assert.deepEqual(await firstOf(";", late), [1_234, note(1_234, ".")]);
+  assert.deepEqual(await firstOf(";", late), [1_234]);
 });
 
 test("rows that outgrow memory come back from a file, in order", async () => {

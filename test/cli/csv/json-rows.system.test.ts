@@ -66,7 +66,9 @@ test("a bad row is named, and takes no good row with it in silence", async () =>
     ['{"id":1,"x":[9007199254740993]}', /more digits/],
     ['{"id":1,"n":"NaN"}', /not a number/],
     ['{"id":null,"n":1}', /key is missing/],
-    ['{"id":1,"x":"cut', /not a JSON object/],
+    ['{"id":1,"x":"cut', /not valid JSON: Unterminated string/],
+    ['{"id":1,"n":NaN}', /not valid JSON: .*NaN/],
+    ['{"id":1,"n":1,}', /not valid JSON: .*position 14/],
     ["SET", /not a JSON object/],
   ] as const;
   const good = '{"id":9,"n":9}';

@@ -137,6 +137,8 @@ test("what is no time, or no zone, is refused", async () => {
       (await read(`id,at\na,${cell}`, { column: ["at=time"] }))[0] as string,
       /is not a time/,
     );
+  const [unzoned] = await read("id,at\na,1970-01-01 12:00:00", { column: ["at=time"] });
+  assert.match(unzoned as string, /no zone.*at=time@UTC/);
   for (const type of ["time@BST", "time@Europe/Berln", "number@UTC"])
     await assert.rejects(read("id,at\n", { column: [`at=${type}`] }), /--column/);
 });
@@ -145,7 +147,6 @@ test("a cell that is imported in one of two ways is reported, until a flag decid
   const noon = "1970-01-01 12:00:00";
   const cases = [
     [`${noon}+00`, [], `${noon}+00`, /may be a time.*x=time /, { column: ["x=text"] }],
-    [noon, ["x=time"], 43_200_000, /no zone.*x=time@UTC/, { column: ["x=time@UTC"] }],
     [
       "2026-10-25 02:30",
       ["x=time@Europe/Berlin"],
@@ -168,8 +169,8 @@ test("a cell that is imported in one of two ways is reported, until a flag decid
   }
 });
 
-test("the escapes of COPY's text format are not taken for CSV in silence", async () => {
-  const notes: string[] = [];
-  await readerOf({ fields: { x: "text" } }, notes)("id\tx\na\ttwo\\nlines\n");
-  assert.match(notes.join("\n"), /FORMAT csv/);
+test("the escapes of COPY's text format are not taken for CSV", async () => {
+  const [read, file] = [readerOf({ fields: { x: "text" } }), "id\tx\na\ttwo\\nlines\n"];
+  assert.match((await read(file))[0] as string, /FORMAT csv.*--column x=text/);
+  assert.deepEqual(await read(file, { column: ["x=text"] }), [user("a", { x: "two\\nlines" })]);
 });

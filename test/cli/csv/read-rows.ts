@@ -11,7 +11,7 @@ export const sample = (name: string): Buffer => readFileSync(path.join(import.me
 
 /**
  * Returns a function that gives the entry of each row of a file, or its problems.
- * @param notes receives the notes and warnings
+ * @param notes receives the warnings
  */
 export function readerOf(types: Omit<FieldTypes, "migrates">, notes: string[] = []) {
   return async (content: string | Buffer, flags?: Partial<RowFlags>): Promise<unknown[]> => {
@@ -23,7 +23,6 @@ export function readerOf(types: Omit<FieldTypes, "migrates">, notes: string[] = 
         file,
         { ...types, migrates: false },
         { function: "user", ...flags },
-        (note) => notes.push(note),
       );
       const lines = (await collect(batches)).flatMap((batch) => batch.lines);
       notes.push(...lines.flatMap(({ warnings = [] }) => warnings.map(({ message }) => message)));

@@ -52,12 +52,12 @@ test("an imported state is migrated from its own version, also with many rows", 
   assert.deepEqual(site.warnings, []);
 });
 
-test("a missing or newer version is warned of, and an invalid one is refused", async () => {
+test("a missing, newer or invalid version is refused, but an export need not name version 1", async () => {
   const site = await started();
   await site.write({ function: "older", state: { euros: 1 } });
-  await site.write({});
-  await site.write({ version: 3 });
-  assert.match(site.warnings.join("\n"), /^.*--from-version price=2.*\n.*runs version 2.*$/);
+  await assert.rejects(site.write({}), /no version is given.*--from-version price=2/);
+  await assert.rejects(site.write({ version: 3 }), /runs version 2: deploy the newer code/);
+  assert.deepEqual([await site.write({ changedAt: 1 }), await site.cents()], ["written", 300]);
   for (const version of [0, 1.5, "2" as never])
     await assert.rejects(site.write({ version }), /version: it must be an integer/);
 });

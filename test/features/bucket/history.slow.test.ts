@@ -256,7 +256,7 @@ test("a key that is rewound to before a migration is migrated again", async () =
   await bank
     .node()
     .reload({ account: defineFunction({ version: 2, state, handlers: { look: () => 0 } }) });
-  assert.deepEqual((await rewind(bank, "account/a0", before)).stranded, ["balance"]);
+  await assert.rejects(rewind(bank, "account/a0", before), /the running code lacks: balance/);
 });
 
 test("a rewind offers an undo only if that brings back what it has replaced", async () => {

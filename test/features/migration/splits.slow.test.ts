@@ -7,9 +7,10 @@ import { openShop } from "./shop.ts";
 const keys = Array.from({ length: 8 }, (_, at) => `k${at}`);
 const each = (run: (key: string) => Promise<unknown>) => Promise.all(keys.map(run));
 
-async function stocked(options?: Parameters<typeof openShop>[0]) {
-  const shop = await openShop(options);
-  await shop.time.settled(each((key) => shop.item(key).price(3)));
+/** @param price is converted in place, so only 0 lets `migrate` run a second time */
+async function stocked(price = 3) {
+  const shop = await openShop();
+  await shop.time.settled(each((key) => shop.item(key).price(price)));
   await shop.time.settled(each((key) => shop.item(key).visit()));
   return shop;
 }
@@ -59,8 +60,17 @@ test("a step counts once although the sides have migrated to different versions"
   for (const key of keys) assert.deepEqual(await read(key), wanted);
 });
 
+test("a price that the side of the higher version has written is not converted once more", async () => {
+  const { deploy, split, item, read } = await stocked();
+  await deploy(2);
+  await deploy(3, ["a"]);
+  await split(() => each((key) => Promise.all([item(key, "a").price(9), item(key, "b").visit()])));
+  await deploy(3);
+  for (const key of keys) await assert.rejects(read(key), /a second time/);
+});
+
 test("a handler begins again if a merge brings another migration while it waits", async () => {
-  const { deploy, split, item, read, time } = await stocked();
+  const { deploy, split, item, read, time } = await stocked(0);
   await deploy(2, ["a"]);
   let waits: Promise<unknown> | undefined;
   await split(async () => {
@@ -74,7 +84,7 @@ test("a handler begins again if a merge brings another migration while it waits"
 
 for (const newer of [["a"], ["b", "c"]]) {
   test(`what older code wrote is migrated, although ${newer.join()} had migrated the key`, async () => {
-    const { deploy, split, item, read } = await stocked();
+    const { deploy, split, item, read } = await stocked(0);
     await deploy(2, newer);
     await split(() =>
       each((key) => Promise.all(["a", "a", "b"].map((id) => item(key, id).visit()))),

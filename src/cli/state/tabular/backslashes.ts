@@ -17,33 +17,22 @@ export class Backslashes implements Question<Row> {
   readonly flags = "--backslashes single (psql -At) or --backslashes doubled (COPY)";
   isInDoubt = false;
   readonly #stated: Style | undefined;
-  readonly #tell: (note: string) => void;
-  /** The first line that is valid only in a style, by that style. */
-  readonly #proofs = new Map<Style, number>();
+  /** The styles that are the only valid one for some line. */
+  readonly #proofs = new Set<Style>();
 
-  /** @param tell receives what has been assumed */
-  constructor(stated: Style | undefined, tell: (note: string) => void) {
+  constructor(stated: Style | undefined) {
     this.#stated = stated;
-    this.#tell = tell;
   }
 
   add(rows: readonly Row[]): void {
     if (this.#stated !== undefined) return;
-    for (const { line, text } of rows) {
+    for (const { text } of rows) {
       if (!text.includes("\\")) continue;
       const readings = jsonReadingsOf(text);
       const [style, other] = readings.keys();
       if (other !== undefined) this.isInDoubt = true;
-      else if (style !== undefined && !this.#proofs.has(style)) this.#proofs.set(style, line);
+      else if (style !== undefined) this.#proofs.add(style);
     }
-  }
-
-  end(): void {
-    const style = this.#proven;
-    if (!this.isInDoubt || style === undefined) return;
-    this.#tell(
-      `Line ${this.#proofs.get(style)!} shows that the file's backslashes are ${style}. To confirm that, add --backslashes ${style}.`,
-    );
   }
 
   /** Returns the JSON texts that a row may stand for: none if it is invalid, and two if nothing decides. */
@@ -55,7 +44,7 @@ export class Backslashes implements Question<Row> {
   }
 
   get #proven(): Style | undefined {
-    const [style, other] = this.#proofs.keys();
+    const [style, other] = this.#proofs;
     return other === undefined ? style : undefined;
   }
 }

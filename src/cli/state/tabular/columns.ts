@@ -112,11 +112,12 @@ export function columnsOf(header: Header, types: FieldTypes, flags: RowFlags): r
   });
 }
 
-/** The type of a `json` field of which the nodes know more. */
+/** The type of a field of which the nodes know more than its initial value tells. */
 function narrowTypeOf(
   field: string,
-  { arrays = [], bytes = [] }: FieldTypes,
+  { arrays = [], bytes = [], bySchema = {} }: FieldTypes,
 ): CellType | undefined {
+  if (Object.hasOwn(bySchema, field)) return bySchema[field];
   if (arrays.includes(field)) return "unknown[]";
   return bytes.includes(field) ? "bytes" : undefined;
 }

@@ -14,14 +14,12 @@ import type { RowFlags } from "./row-flags.ts";
 
 /**
  * Reads a CSV file up to its header, and checks that.
- * @param tell receives what has been assumed about the file's numbers
  * @throws UsageError
  */
 export async function openCsvRows(
   file: HeadedText,
   types: FieldTypes,
   flags: RowFlags,
-  tell: (note: string) => void,
 ): Promise<{ header: Header; converter: RowConverter; batches: AsyncIterable<Batch> }> {
   const expected = [...keyNamesOf(flags), ...Object.keys(types.fields)];
   const { header, batches: records } = await openRecords(
@@ -30,7 +28,7 @@ export async function openCsvRows(
   );
   const columns = columnsOf(header, types, flags);
   const converter = new RowConverter(columns, types, flags.function);
-  const marks = new DecimalMarks(flags.decimal === undefined ? columns : [], header, tell);
+  const marks = new DecimalMarks(flags.decimal === undefined ? columns : [], header);
   // Files that were joined repeat their header.
   const isData = ({ text }: CsvRecord): boolean => text.trim() !== header.text.trim();
   async function* read(): AsyncGenerator<Rows<CsvRecord>> {
@@ -63,7 +61,7 @@ function lineOf(record: CsvRecord, { header, converter, marks, flags }: Layout):
     const { text } = cell;
     if (cell === cells[at]) checkUnedited(text, column);
     if (header.delimiter === "\t" && column.stated === undefined && /\\[\\nrt]/.test(text))
-      options.warn?.({ text, ...escapedByCopy });
+      throw new CellError(text, "may have the escapes of PostgreSQL's COPY", copyAdvice);
     const { decimal, null: nullText } = flags;
     const likelyDecimal = marks.likelyMarkOf(at);
     return valueOf(cell, type, { ...options, decimal, likelyDecimal, null: nullText });
@@ -71,10 +69,8 @@ function lineOf(record: CsvRecord, { header, converter, marks, flags }: Layout):
 }
 
 /** What `COPY` writes by default looks like CSV with tabs, but has escapes instead of quotes. */
-const escapedByCopy = {
-  finding: "keeps its backslashes",
-  advice: "if PostgreSQL's COPY wrote the file, write it again with (FORMAT csv, HEADER)",
-};
+const copyAdvice =
+  "write the file again with (FORMAT csv, HEADER), or keep the backslashes with --column NAME=text, or =json for JSON";
 
 /** Returns the cell itself unless it is escaped. Quotes are no clue, because spreadsheets drop them. */
 function withoutEscapes(cell: Cell, { apostrophes }: RowFlags): Cell {

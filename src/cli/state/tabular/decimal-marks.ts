@@ -3,12 +3,11 @@
  *
  * 1. A column has a mark if the numbers that fit only that mark outnumber both the doubtful and the
  *    whole ones, and none fits only the other. For the point, which programs write, a tie is enough.
- * 2. Otherwise, 1.234 is a fraction if the file looks like a program's output: neither semicolons
- *    nor tabs separate its cells, and no number in it may have a decimal comma.
+ * 2. One number that fits only the point is enough if the file looks like a program's output: neither
+ *    semicolons nor tabs separate its cells, and no number in it may have a decimal comma.
  *
  * Any other such number is refused.
  */
-import { quote } from "../../../definition/checks/known-names.ts";
 import { readingsOf, type DecimalMark } from "./cells.ts";
 import type { Column } from "./columns.ts";
 import type { CsvRecord, Header } from "./csv-records.ts";
@@ -20,22 +19,17 @@ interface Tally {
   doubtfulCount: number;
   /** How many numbers fit only one mark, by that mark. */
   readonly only: Record<DecimalMark, number>;
-  /** The first number that can be read in two ways. */
-  doubtful?: string;
 }
 
 export class DecimalMarks implements Question<CsvRecord> {
   readonly subject = "numbers";
   readonly flags = "--decimal . or --decimal ,";
-  readonly #tell: (note: string) => void;
   readonly #columns: readonly Column[];
   /** The tallies of the columns of numbers, by their position. */
   readonly #tallies = new Map<number, Tally>();
   #mayHaveCommas: boolean;
 
-  /** @param tell receives what has been assumed */
-  constructor(columns: readonly Column[], { delimiter }: Header, tell: (note: string) => void) {
-    this.#tell = tell;
+  constructor(columns: readonly Column[], { delimiter }: Header) {
     this.#columns = columns;
     // Spreadsheets with a decimal comma separate cells with semicolons or tabs.
     this.#mayHaveCommas = delimiter === ";" || delimiter === "\t";
@@ -46,7 +40,7 @@ export class DecimalMarks implements Question<CsvRecord> {
 
   /** Whether any number so far can be read in two ways. */
   get isInDoubt(): boolean {
-    return [...this.#tallies.values()].some(({ doubtful }) => doubtful !== undefined);
+    return [...this.#tallies.values()].some(({ doubtfulCount }) => doubtfulCount > 0);
   }
 
   add(records: readonly CsvRecord[]): void {
@@ -63,22 +57,8 @@ export class DecimalMarks implements Question<CsvRecord> {
     const { wholeCount, doubtfulCount, only } = tally;
     const others = Math.max(wholeCount, doubtfulCount);
     if (only[","] > others && only["."] === 0) return ",";
-    const hasPoints = only["."] >= others && only[","] === 0;
-    return hasPoints || !this.#mayHaveCommas ? "." : undefined;
-  }
-
-  /** Tells the user how doubtful numbers are read, unless both rules speak for the point. */
-  end(): void {
-    for (const [at, { doubtful, only }] of this.#tallies) {
-      const mark = this.likelyMarkOf(at);
-      if (doubtful === undefined || mark === undefined) continue;
-      if (only["."] > 0 && !this.#mayHaveCommas) continue;
-      const number = Number(readingsOf(doubtful).get(mark));
-      this.#tell(
-        `In the column ${quote(this.#columns[at]!.name)}, ${doubtful} is read as ${number}. ` +
-          `If that is wrong, import again with --decimal ${mark === "." ? "," : "."} and --replace.`,
-      );
-    }
+    if (only["."] === 0 || only[","] > 0) return undefined;
+    return only["."] >= others || !this.#mayHaveCommas ? "." : undefined;
   }
 
   #count(text: string, tally: Tally): void {
@@ -86,10 +66,7 @@ export class DecimalMarks implements Question<CsvRecord> {
     if (readings.size === 0) return;
     if (readings.size === 1) tally.only[readings.has(".") ? "." : ","] += 1;
     else if (readings.get(".") === readings.get(",")) tally.wholeCount += 1;
-    else {
-      tally.doubtfulCount += 1;
-      tally.doubtful ??= text;
-    }
+    else tally.doubtfulCount += 1;
     if (readings.has(",") && (text.includes(",") || !readings.has("."))) this.#mayHaveCommas = true;
   }
 }

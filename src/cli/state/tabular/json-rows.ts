@@ -24,23 +24,22 @@ export function beginsWithJson(head: string): boolean {
 
 /**
  * Reads the first rows of a file, whose members name its columns, and checks those.
- * @param tell receives what has been assumed about the file's backslashes
  * @throws UsageError
  */
 export async function openJsonRows(
   file: HeadedText,
   types: FieldTypes,
   flags: RowFlags,
-  tell: (note: string) => void,
 ): Promise<{ converter: RowConverter; batches: AsyncIterable<Batch> }> {
   const rest = rowsIn(file);
   const first = await firstOf(rest);
   const converter = new RowConverter(
-    columnsOf(headerOf(first.rows), types, flags),
+    // JSON tells the types of its values itself.
+    columnsOf(headerOf(first.rows), { ...types, bySchema: {} }, flags),
     types,
     flags.function,
   );
-  const backslashes = new Backslashes(flags.backslashes, tell);
+  const backslashes = new Backslashes(flags.backslashes);
   const names = new Set(converter.columns.map(({ name }) => name));
   async function* read(): AsyncGenerator<Rows<Row>> {
     yield first;
@@ -105,8 +104,9 @@ function headerOf(rows: readonly Row[]): { line: number; names: readonly string[
     const [json] = jsonReadingsOf(text).values();
     for (const [name] of membersOf(json) ?? []) names.add(name);
   }
-  const line = rows[0]?.line ?? 1;
-  if (names.size === 0) throw new UsageError(`line ${line}: ${noObject}`);
+  const [first = { line: 1, text: "" }] = rows;
+  const { line } = first;
+  if (names.size === 0) throw new UsageError(`line ${line}: ${whyNoObject(first, {})}`);
   return { line, names: [...names] };
 }
 
@@ -158,11 +158,20 @@ function lineOf(row: Row, { converter, names, backslashes, flags }: Layout): Rea
   );
 }
 
-function whyNoObject({ line, text }: Row, { backslashes }: RowFlags): string {
+function whyNoObject({ line, text }: Row, { backslashes }: Pick<RowFlags, "backslashes">): string {
   if (backslashes !== undefined && membersOf([...jsonReadingsOf(text).values()][0]) !== undefined)
     return `this row does not fit --backslashes ${backslashes}`;
   const lastLine = line + text.split("\n").length - 1;
-  return lastLine > line
-    ? `this row, which runs on to line ${lastLine}, is not valid JSON`
-    : noObject;
+  if (!text.trimStart().startsWith("{")) return noObject;
+  const row = lastLine > line ? `this row, which runs on to line ${lastLine},` : "this row";
+  return `${row} is not valid JSON${syntaxErrorIn(text)}`;
+}
+
+function syntaxErrorIn(text: string): string {
+  try {
+    JSON.parse(text);
+    return "";
+  } catch (error) {
+    return `: ${(error as Error).message}`;
+  }
 }

@@ -18,8 +18,6 @@ export interface Question<R> {
   /** Whether any row so far depends on the answer. */
   readonly isInDoubt: boolean;
   add(rows: readonly R[]): void;
-  /** Called when all rows have been added. */
-  end(): void;
 }
 
 /**
@@ -46,7 +44,6 @@ export async function* onceSettled<R>(
         yield { rows: [], bytesRead: batch.bytesRead, label: `checking ${subject}  ` };
       } else yield batch;
     }
-    question.end();
     yield* waiting.items();
   } finally {
     await waiting.close();

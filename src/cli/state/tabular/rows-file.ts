@@ -23,14 +23,12 @@ export interface RowsFile {
 
 /**
  * Opens a file of rows and checks its columns.
- * @param tell receives what has been assumed about the file's numbers or backslashes
  * @throws UsageError
  */
 export async function openRows(
   path: string,
   types: FieldTypes,
   flags: RowFlags,
-  tell: (note: string) => void,
 ): Promise<RowsFile> {
   checkChoices(flags);
   const file = await readHead(openText(path, { flags }));
@@ -40,8 +38,8 @@ export async function openRows(
   if (stray !== undefined)
     throw new UsageError(`--${stray} does not apply to ${isJson ? "lines of JSON" : "CSV"}`);
   const { header, converter, batches } = isJson
-    ? { header: undefined, ...(await openJsonRows(file, types, flags, tell)) }
-    : await openCsvRows(file, types, flags, tell);
+    ? { header: undefined, ...(await openJsonRows(file, types, flags)) }
+    : await openCsvRows(file, types, flags);
   const { columns, defaultedColumns } = converter;
   return { header, missingFields: missingIn(columns, types), defaultedColumns, batches };
 }

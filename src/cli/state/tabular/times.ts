@@ -20,7 +20,7 @@ const dayMs = 86_400_000;
 const timeMax = 8.64e15;
 
 /**
- * Returns milliseconds since 1970. A day begins at midnight, and the zone is UTC unless one is stated.
+ * Returns milliseconds since 1970. A day begins at midnight, which is that of UTC unless a zone is stated.
  * @throws CellError
  */
 export function timeOf(text: string, { zone, warn }: TimeOptions): number {
@@ -33,10 +33,10 @@ export function timeOf(text: string, { zone, warn }: TimeOptions): number {
   const { ms, type } = written;
   if (type === "moment") return ms;
   if (zone === undefined) {
+    if (type === "day") return ms;
     const advice =
-      "add --column NAME=time@UTC to confirm, or name another, as in =time@Europe/Berlin or =time[]@Asia/Tokyo (with --replace, once the keys exist)";
-    if (type === "clock") warn?.({ text, finding: "has no zone, and is read as UTC", advice });
-    return ms;
+      "name it with --column NAME=time@UTC, or another, as in =time@Europe/Berlin or =time[]@Asia/Tokyo";
+    throw new CellError(text, "has no zone", advice);
   }
   const offsets = [...new Set([zone(ms - dayMs), zone(ms + dayMs)])];
   const fitting = offsets.length === 1 ? offsets : offsets.filter((by) => zone(ms - by) === by);

@@ -116,7 +116,8 @@ export class BucketCommands {
    * Gives a key the state fields that it had at an earlier time, and returns that instant's time.
    * @param as the key of the same function to write instead, which must have no state
    * @throws LatticeError as `stateAt` does; `not_found` if the key held nothing then,
-   *   `already_exists` if `as` has state, or another key has taken one of its unique values
+   *   `already_exists` if `as` has state, or another key has taken one of its unique values;
+   *   `failed_precondition` if the running code can no longer migrate that state
    */
   async rewind(wanted: KeyAtTime, as?: string): Promise<Instant & Undo & Caveats> {
     const { functionName, key } = wanted;
@@ -128,6 +129,13 @@ export class BucketCommands {
         `${name} had no state at ${isoTime(at)}: choose another time`,
       );
     }
+    const { stranded } = this.#strandedIn(entity, wanted);
+    if (stranded !== undefined)
+      throw new LatticeError(
+        "failed_precondition",
+        `that state is of an older version, and has data in fields that the running code lacks: ${stranded.join(", ")}; ` +
+          "first deploy code that has these fields and their migrate",
+      );
     const target = entityName(functionName, as ?? key);
     const writing = { ...this.#runtime, now: this.#runtime.clusterNow };
     const isOnlyIfEmpty = as !== undefined;
@@ -139,7 +147,7 @@ export class BucketCommands {
     if ((await written.finally(() => (this.#writeCount -= 1))) !== "later") {
       const notRestored = await notRestoredIn(this.#runtime, target, entity);
       if (notRestored !== undefined) told.notRestored = notRestored;
-      return { at, ...undo, ...told, ...this.#strandedIn(entity, wanted) };
+      return { at, ...undo, ...told };
     }
     if (!isOnlyIfEmpty) throw new LatticeError("aborted", `${name} is being imported`);
     throw new LatticeError("already_exists", `${target} has state already: choose another name`);
