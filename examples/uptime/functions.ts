@@ -5,7 +5,7 @@ import { z } from "zod";
 /** `pingMs` is `null` if the site did not answer. */
 const Check = z.object({ date: z.iso.date(), pingMs: z.number().nullable() });
 
-const Day = z.looseObject({
+const Day = z.object({
   up: z.int(),
   down: z.int(),
   /** The rows of version 1 lack this column, and are read with its default. */

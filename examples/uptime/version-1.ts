@@ -6,7 +6,7 @@ import { z } from "zod";
 const Check = z.object({ date: z.iso.date(), pingMs: z.number().nullable() });
 
 /** A loose object keeps the columns that later versions add, in case they are rolled back. */
-const Day = z.looseObject({ up: z.int(), down: z.int() });
+const Day = z.object({ up: z.int(), down: z.int() });
 
 export const monitor = defineFunction({
   description: "The checks of one site, summed up by day. The key names the site.",

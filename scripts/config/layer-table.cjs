@@ -311,7 +311,7 @@ exports.layers = {
 
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */
 exports.featureUses = {
-  backup: ["timers", "events", "deploy", "search", "tasks", "unique"],
+  backup: ["timers", "events", "deploy", "migration", "search", "tasks", "unique"],
   broadcast: ["documents", "watch"],
   bucket: ["backup", "deploy"],
   connectors: ["events"],

@@ -375,13 +375,14 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Run new code on all nodes, without a restart",
     details:
-      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, one node tries it, and every node loads it before any switches. The nodes must run with --accept-deploys, and keep the auth of their start file. It warns of data that the code hides, and of sampled keys for which its migrate or index fails. Exits with code 5 if a node does not run the code yet.",
+      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, one node tries it, and every node loads it before any switches. The nodes must run with --accept-deploys, and keep the auth of their start file. Its migrate, index and schemas are first tried on all keys, and it is refused if they fail on a key, or would damage one, where the running code does not. Exits with code 5 if a node does not run the code yet.",
     options: [
       anyNode,
       {
         flags: "--check",
-        says: "deploy nothing: try migrate and index on all keys, and exit with code 1 if any fails",
+        says: "deploy nothing: list what the check of all keys finds, and exit with code 1 if any fails",
       },
+      { flags: "--force", says: "deploy whatever the check of the keys finds" },
       {
         flags: "--external <package>",
         says: "leave out this package, which is installed on the nodes; repeatable",

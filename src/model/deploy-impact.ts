@@ -17,6 +17,8 @@ export interface Finding {
   readonly type: FindingType;
   /** A field, a version or the place of an error, depending on `type`. It never quotes data. */
   readonly detail: string;
+  /** Whether the running code has the same fault on these keys. */
+  readonly isKnown?: boolean;
   readonly keyCount: number;
   readonly examples: readonly KeyExample[];
 }
@@ -26,7 +28,7 @@ export type FindingType =
   | "hidden-function"
   /** The keys have data in a field that the new code lacks. */
   | "hidden-field"
-  /** The keys still need the running `migrate`, but it or a field is removed. */
+  /** The running `migrate` has yet to fill a field that stays, but it or another field is removed. */
   | "outdated"
   /** The keys have a higher version than the new code, which lowers it when it writes them. */
   | "lowered"
@@ -37,14 +39,20 @@ export type FindingType =
   | "migrated"
   /** A second run of `migrate` would change a field again. */
   | "repeated"
-  /** An index returns a value that it cannot hold. */
-  | "unindexed"
+  /** The keys hold a field as another kind than the new code declares. */
+  | "other-kind"
   | "migrate-failed"
   | "index-failed"
   /** The schema of a field rejects a stored value, even after `migrate`. */
   | "misfit"
+  /** The schema of a field hides a stored column. */
+  | "dropped"
+  /** The schema of a field reads a stored value as another. */
+  | "replaced"
   /** A stored value has another type than the new initial value, even after `migrate`. */
-  | "mistyped";
+  | "mistyped"
+  /** The keys have never written a value whose initial value is no longer `null`. */
+  | "unwritten";
 
 export interface KeyExample {
   readonly key: string;
@@ -54,17 +62,27 @@ export interface KeyExample {
   readonly after?: unknown;
 }
 
-/** All that a survey of the keys has found. */
-export interface Surveyed {
+/** An event of `deploy --check`. Only the last one has `impact`. */
+export interface CheckProgress {
+  readonly keyCount: number;
   readonly impact?: readonly Impact[];
-  /**
-   * The findings of the type `mistyped`. They never fail a check, so they are not in `impact`.
-   * Absent if there is nothing to say.
-   */
-  readonly types?: readonly Impact[];
 }
 
-/** An event of `deploy --check`. Only the last one has `impact`. */
-export interface CheckProgress extends Surveyed {
-  readonly keyCount: number;
+/** The findings with which calls or searches fail. */
+const failures: readonly FindingType[] = ["migrate-failed", "index-failed", "misfit", "other-kind"];
+/** The findings with which calls succeed, but misread or damage what is stored. */
+const damages: readonly FindingType[] = ["outdated", "repeated", "dropped", "replaced", "mistyped"];
+
+/** Whether the code fails on a key, even if the running code does too. */
+export function hasFailures({ findings }: Impact): boolean {
+  return findings.some(({ type }) => failures.includes(type));
+}
+
+/** Whether a deploy is refused for what has been found so far. */
+export function isRefused({ findings, danger }: Impact): boolean {
+  return danger !== undefined || findings.some(isNewFault);
+}
+
+function isNewFault({ type, keyCount, isKnown }: Finding): boolean {
+  return keyCount > 0 && isKnown !== true && (failures.includes(type) || damages.includes(type));
 }

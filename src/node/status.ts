@@ -174,8 +174,13 @@ export interface CodeStatus {
   /**
    * The deploys and rollbacks under way that this node knows of, by the ids of their requests. `share`
    * says how much of the new indexes all nodes have built, from 0 to 1, once they have begun.
+   * `checkedCount` is the number of keys that this node's deploy has checked, while some are left.
    */
-  readonly underWay?: readonly { readonly id: string; readonly share?: number }[];
+  readonly underWay?: readonly {
+    readonly id: string;
+    readonly share?: number;
+    readonly checkedCount?: number;
+  }[];
 }
 
 export interface UsageStatus {

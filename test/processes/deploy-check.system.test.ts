@@ -35,7 +35,7 @@ test("deploy --check shows what the grants allow, and an endless migrate is refu
   assert.match((await check("deploy,list", "throws.ts")).stdout, /issue\/ann\n/);
 
   const retyped = await check("deploy", "retyped.ts");
-  assert.equal(retyped.how, 0);
+  assert.equal(retyped.how, 1);
   assert.match(retyped.stdout, /^issue.state.title is a string, but starts as a number, in 1 of 1/);
   assert.doesNotMatch(retyped.stdout, /ann|private/);
 
@@ -45,7 +45,12 @@ test("deploy --check shows what the grants allow, and an endless migrate is refu
   assert.equal(passed.how, 0);
   assert.match(passed.stdout, /before {"title":"private"}\n +after .*"tags":.*"private"/);
 
-  const deployed = await run("deploy,operate", "deploy", "throws.ts");
+  const refused = await run("deploy", "deploy", "throws.ts");
+  assert.equal(refused.how, 1);
+  assert.match(refused.stderr, /migrate fails for 1 of 1 key.*nothing was changed.*--force/s);
+  assert.doesNotMatch(refused.stderr, /\bann\b|private/);
+
+  const deployed = await run("deploy,operate", "deploy", "throws.ts", "--force");
   assert.equal(deployed.how, 0);
   assert.match(deployed.stdout, /^release 1 .* runs on 1 node\n$/);
   assert.match(deployed.stderr, /issue\/ann: .*no tag in\\nprivate/);

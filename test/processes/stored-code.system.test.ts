@@ -56,3 +56,20 @@ test("a new deploy of the same code is refused, and told which option to remove"
   assert.notEqual(how, 0);
   assert.match(stderr, /strict cannot be turned off/);
 });
+
+test("a table without a real schema is not deployed, and doctor names a schema that has failed in use", async (t) => {
+  const withTable = (schema: string) => `import { crdt, defineFunction } from "latticework";
+    class Row {}
+    const rows = { "~standard": { version: 1, vendor: "own", validate: () => ({ value: new Row() }) } };
+    export const shop = defineFunction({
+      state: { rows: crdt.table(${schema}) },
+      handlers: { put: (ctx) => ctx.state.rows.set(1, {}) },
+    });`;
+  const project = new Project(t, { "functions.mjs": withTable("rows"), "new.ts": withTable("{}") });
+  const node = await project.start("--accept-deploys", "--partitions", "4");
+  const run = (...words: string[]) => project.run([...words, "--node", node.address]);
+  assert.match((await run("deploy", "new.ts")).stderr, /must be a Standard Schema/);
+  assert.match((await run("call", "shop/a", "put")).stderr, /output that cannot be stored/);
+  const { how, stdout } = await run("doctor");
+  assert.match(`${how} ${stdout}`, /^5 .*shop\.state\.rows: the schema has an output/s);
+});

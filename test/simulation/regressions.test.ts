@@ -278,7 +278,7 @@ test("a node that is still loading the deployed code does not search the index o
   await time.sleep(1_000);
   const { deploys } = cluster.running()[0]!;
   const source = new TextEncoder().encode("all");
-  await time.settled(deploys!.deploy({ id: "1", by: "ann" }, "stock.ts", source, 0));
+  await time.settled(deploys!.deploy({ id: "1", by: "ann" }, "stock.ts", source, { trialMs: 0 }));
   const client = await time.settled(cluster.connect<typeof functions>(["n1"]));
   await time.settled(client.get("stock", "s00").put(lot));
   cluster.crash("n1");

@@ -23,5 +23,6 @@ export const run: RunVerb = async (invocation, terminal) => {
   const query = { file: path.basename(file), trialMs: String(trialMs ?? "") };
   if (invocation.options["check"] === true)
     return checkDeploy({ query, body }, invocation, terminal);
-  return orderRelease({ page: "deploy", query, body }, invocation, terminal);
+  const forced = { ...query, ...(invocation.options["force"] === true && { force: "" }) };
+  return orderRelease({ page: "deploy", query: forced, body }, invocation, terminal);
 };

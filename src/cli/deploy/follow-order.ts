@@ -1,5 +1,5 @@
 /**
- * Sends a deploy or rollback, and follows it to its end. Building its indexes can outlast the timeouts
+ * Sends a deploy or rollback, and follows it to its end. Its check and its indexes can outlast the timeouts
  * of proxies and of `fetch`, so a request that is cut is repeated with the same id, and joins the first.
  *
  * An order that no node knows is never repeated: code that has crashed one node would crash them all.
@@ -35,7 +35,7 @@ export const answerMsMax = 2_000;
 const outcomeTriesMax = 3;
 
 /**
- * Resolves with the node's answer, and shows the progress of the indexes meanwhile.
+ * Resolves with the node's answer, and shows the progress of the check and of the indexes meanwhile.
  * @throws LatticeError the node's refusal, or `unavailable` if the order was lost
  */
 export async function followOrder<T>(
@@ -46,10 +46,11 @@ export async function followOrder<T>(
 ): Promise<T> {
   let progress: Progress | undefined;
   const show = (status: NodeStatus): void => {
-    const share = listingOf(order, status)?.share;
-    if (share === undefined) return;
+    const { share, checkedCount } = listingOf(order, status) ?? {};
+    if (share === undefined && checkedCount === undefined) return;
     progress ??= new Progress(terminal, share);
-    progress.show(undefined, share, "building indexes  ");
+    if (checkedCount === undefined) progress.show(undefined, share, "building indexes  ");
+    else progress.show(checkedCount, undefined, "checking the data  ");
   };
   let [to, outcomeTryCount] = [entry.operator, 0];
   for (;;) {
@@ -127,6 +128,9 @@ function wouldJoin(order: SentOrder, { operator, before }: Entry, now: NodeStatu
   return hasLostNone && listingOf(order, now)?.share !== undefined;
 }
 
-function listingOf({ id }: SentOrder, { code }: NodeStatus): { share?: number } | undefined {
+function listingOf(
+  { id }: SentOrder,
+  { code }: NodeStatus,
+): { share?: number; checkedCount?: number } | undefined {
   return code?.underWay?.find((order) => order.id === id);
 }

@@ -1,44 +1,21 @@
 /** Words the impact of other code on the stored data. */
-import type { Finding, FindingType, Impact, KeyExample } from "../../model/deploy-impact.ts";
-import { limits } from "../../model/limits.ts";
+import type { Finding, Impact, KeyExample } from "../../model/deploy-impact.ts";
 import { counted, durationText, printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
 import type { Invocation } from "../verb.ts";
 
-const failures: readonly FindingType[] = [
-  "migrate-failed",
-  "index-failed",
-  "misfit",
-  "unindexed",
-  "outdated",
-];
-
 /** Returns a paragraph for each finding about a function: a sentence, then its examples. */
 export function impactTexts(impact: Impact, invocation: Invocation): readonly string[] {
   const { function: name, findings, danger, keyCount, isComplete } = impact;
   const paragraphs = findings.map((finding) => [
-    sentenceOf(finding, impact, invocation),
+    sentenceOf(finding, impact, invocation) +
+      (finding.isKnown ? " (as under the running code)" : ""),
     ...finding.examples.flatMap((example) => linesOf(name, example)),
   ]);
   if (danger !== undefined) paragraphs.push([`${name}: ${danger}`]);
   else if (keyCount === 0 && !isComplete) paragraphs.push([`${name}: no key could be examined`]);
   return paragraphs.map((lines) => lines.map(printable).join("\n    "));
-}
-
-/** Like `impactTexts`, for a comparison of types that was meant to reach all keys. */
-export function typeTexts(types: Impact, invocation: Invocation): readonly string[] {
-  const texts = types.findings.length === 0 ? [] : impactTexts(types, invocation);
-  if (types.isComplete) return texts;
-  const reached = `only ${counted(types.keyCount, "key")} could be compared with the new initial values`;
-  return [...texts, printable(`${types.function}: ${reached} (see latticework status)`)];
-}
-
-export function hasFailures({ findings, danger }: Impact): boolean {
-  return (
-    danger !== undefined ||
-    findings.some(({ type, keyCount }) => keyCount > 0 && failures.includes(type))
-  );
 }
 
 function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): string {
@@ -56,9 +33,8 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
       return `${name}.state.${detail} is removed, which hides data in ${some} until you define it again`;
     case "outdated": {
       const command = pasteable(["migrate", name, ...givenNode(invocation)]);
-      const undo = keyCount === 0 ? "Unless it had finished, roll" : "Roll";
-      const first = invocation.options["check"] === true ? "First" : `${undo} back, and first`;
-      return `${name}: this code removes a field or migrate while ${some} still await the migration to version ${detail}. ${first} run ${command}`;
+      const first = invocation.options["force"] === true ? "Roll back, and first" : "First";
+      return `${name}: this code removes a field or migrate while ${some} still await the migration to version ${detail}. ${first} run ${command}. To return to earlier code, use rollback`;
     }
     case "lowered":
       return `${name}: version falls to ${detail}, below that of ${keys}. Newer code will migrate each key again that this code writes. Unless this is older code, keep version as it was`;
@@ -69,13 +45,19 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
     case "migrated":
       return `${name}: migrate takes ${keys} ${detail}`;
     case "repeated":
-      return `${name}.state.${detail} would change again in ${keys} if migrate ran again, as it does when older code writes a key during a deploy or after a rollback. Fill a new field from the old one instead`;
+      return `${name}.state.${detail} would change again in ${keys} if migrate ran again, as it does when older code writes a key during a deploy or after a rollback. Calls to such a key then fail. Fill a new field from the old one instead`;
     case "migrate-failed":
       return `${name}: migrate fails for ${keys}, and so do their calls: ${detail}`;
-    case "unindexed":
-      return `${name}.index.${detail} fails for ${keys}: an index holds numbers, booleans and texts of up to ${limits.indexTextLengthMax} characters`;
     case "index-failed":
-      return `${name}: index fails for ${keys}, which find and total leave out: ${detail}`;
+      return `${name}: index fails for ${keys}, and so do the searches that they could match: ${detail}`;
+    case "other-kind":
+      return `${name}.${detail} in ${keys}, which cannot use it. Give the new field another name`;
+    case "dropped":
+      return `${name}.state.${detail}: the schema lacks this column, which ${keys} have stored. Add it to the schema, or drop it in migrate`;
+    case "replaced":
+      return `${name}.state.${detail}: the schema reads stored values as others in ${keys}, and a write makes that permanent. Let it accept them, or convert them in migrate`;
+    case "unwritten":
+      return `${name}.state.${detail} in ${keys}, which have never written it`;
     case "misfit":
       return `${name}.state.${detail}: the schema rejects stored values in ${keys}, and reading them fails`;
     case "mistyped":

@@ -1,7 +1,8 @@
 /** Asks one node to deploy or roll back, and prints which nodes run the resulting release. */
 import { randomUUID } from "node:crypto";
 import { userInfo } from "node:os";
-import type { Surveyed } from "../../model/deploy-impact.ts";
+import { LatticeError } from "latticework";
+import { isRefused, type Impact } from "../../model/deploy-impact.ts";
 import type { Overview, ReleaseView } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
@@ -11,12 +12,13 @@ import { Cluster } from "../state/cluster.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Invocation } from "../verb.ts";
 import { answerMsMax, followOrder } from "./follow-order.ts";
-import { hasFailures, impactTexts } from "./impact-text.ts";
+import { impactTexts } from "./impact-text.ts";
 
-interface Deployed extends Surveyed {
+interface Deployed {
   readonly release: ReleaseView;
   readonly nodes: readonly string[];
   readonly behind: readonly NodeProblem[];
+  readonly impact?: readonly Impact[];
   readonly unprepared?: readonly NodeProblem[];
 }
 
@@ -51,8 +53,13 @@ export async function orderRelease(
   process.once("SIGINT", interrupted);
   const entry = { operator: operator.pinned(), before };
   const outcome = followOrder<Deployed>({ id, name: page, target, body }, entry, cluster, terminal);
-  const deployed = await outcome.finally(() => process.off("SIGINT", interrupted));
-  const { release, nodes, behind, impact = [], types = [], unprepared = [] } = deployed;
+  const deployed = await outcome
+    .finally(() => process.off("SIGINT", interrupted))
+    .catch((error: unknown) => {
+      tellReasons(error, invocation, terminal);
+      throw error;
+    });
+  const { release, nodes, behind, impact = [], unprepared = [] } = deployed;
   terminal.result(deployed, () => `${titleOf(release)} runs on ${counted(nodes.length, "node")}`);
   for (const { node, problem } of behind) {
     terminal.comment(`${terminal.paint("yellow", "●")} not on ${node}: ${printable(problem)}`);
@@ -61,15 +68,23 @@ export async function orderRelease(
     const what = `searches wait while ${node} builds its indexes: it ${printable(problem)}`;
     terminal.comment(`${terminal.paint("yellow", "●")} ${what}`);
   }
-  for (const text of [...impact, ...types].flatMap((one) => impactTexts(one, invocation))) {
+  for (const text of impact.flatMap((one) => impactTexts(one, invocation))) {
     terminal.comment(`${terminal.paint("yellow", "●")} ${text}`);
   }
-  if (impact.some(hasFailures)) {
-    terminal.comment("Roll back, or deploy a fix. deploy --check tries code without deploying it.");
-  }
+  if (impact.some(isRefused)) terminal.comment("Repair the data, or deploy code that fits it.");
   await warnOfStuckTasks(operator, terminal);
   terminal.next(["status", ...givenNode(invocation)]);
   return behind.length === 0 ? exitCodes.ok : exitCodes.unhealthy;
+}
+
+/** Prints the findings for which a deploy was refused. */
+function tellReasons(error: unknown, invocation: Invocation, terminal: Terminal): void {
+  const data = error instanceof LatticeError ? error.data : undefined;
+  const { impact } = Object(data) as Pick<Deployed, "impact">;
+  if (impact === undefined) return;
+  if (terminal.isJson) return terminal.caveat({ impact }, "");
+  for (const text of impact.flatMap((one) => impactTexts(one, invocation)))
+    terminal.comment(`${terminal.paint("red", "✖")} ${text}`);
 }
 
 /** Says how many tasks lack code now. The release stands even if the node cannot tell. */

@@ -28,6 +28,7 @@ interface Sending {
 interface Problem {
   readonly code: ErrorCode;
   readonly detail: string;
+  readonly data?: unknown;
 }
 
 /** A client for one node's `/admin` HTTP API. */
@@ -210,7 +211,7 @@ export class Operator {
     const problem = (await response.json().catch(() => undefined)) as Problem | undefined;
     // A proxy's own answer may be JSON with a `code` too.
     if (typeof problem?.code === "string" && typeof problem.detail === "string")
-      throw new LatticeError(problem.code, problem.detail);
+      throw new LatticeError(problem.code, problem.detail, { data: problem.data });
     throw new LatticeError("unavailable", `${this.address} answered ${response.status}`);
   }
 

@@ -2,17 +2,18 @@
  * Performs a deploy or rollback on whichever node is asked. Only the update of the history changes
  * what nodes run, so an interrupted deploy takes effect everywhere or nowhere.
  *
- *     store ─▶ this node tries it ─▶ all load it ─▶ try it on keys ─▶ all build its indexes ─▶ update the history ─▶ all switch
+ *     store ─▶ this node tries it ─▶ all load it ─▶ try it on a sample ─▶ check all keys, and build the indexes ─▶ update the history ─▶ all switch
  */
 import { isFinal } from "../../membership/member.ts";
-import type { CheckProgress, Impact, Surveyed } from "../../model/deploy-impact.ts";
+import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeStore } from "./code-store.ts";
+import { checkWhile, type Beside } from "./impact/deploy-check.ts";
 import { definitionsIn, deployPlans, rollbackPlans, type Definitions } from "./impact/plan.ts";
-import { efforts, survey, warningsOf, type Effort } from "./impact/survey.ts";
+import { Survey, warningsIn } from "./impact/survey.ts";
 import { prepareAll, type Plan, type Unprepared } from "./preparation.ts";
 import {
   newerOf,
@@ -30,18 +31,27 @@ import { ask } from "./requests.ts";
 import type { CodeWorld, RunningCode } from "./running-code.ts";
 import { defaultTrialMs, problemInTrial } from "./trial.ts";
 
-/** The outcome of a deploy or rollback. Its warnings about the stored data are absent if there are none. */
-export interface Deployed extends Surveyed {
+/** The outcome of a deploy or rollback. */
+export interface Deployed {
   readonly release: Release;
   /** The nodes that run the release. */
   readonly nodes: readonly NodeId[];
   /** The members that do not run the release yet, each with the reason. */
   readonly behind: readonly { readonly node: NodeId; readonly problem: string }[];
+  /** The warnings about the stored data. Absent if there are none. */
+  readonly impact?: readonly Impact[];
   /** The nodes that build indexes only now, while searches wait. Absent if there are none. */
   readonly unprepared?: readonly Unprepared[];
 }
 
-type Warnings = Pick<Deployed, keyof Surveyed | "unprepared">;
+type Warnings = Pick<Deployed, "impact" | "unprepared">;
+
+interface DeployOptions {
+  /** How long this node tries the code before the others load it. */
+  readonly trialMs?: number | undefined;
+  /** Whether to deploy whatever the check of the keys finds. */
+  readonly force?: boolean;
+}
 
 /** A deploy or rollback that this node performs. */
 interface Work {
@@ -49,6 +59,8 @@ interface Work {
   readonly at: number;
   /** How much of its indexes the nodes have built, once they have begun. */
   share?: number;
+  /** How many keys have been checked, while some are left. */
+  checkedCount?: number | undefined;
 }
 
 export class Deploys {
@@ -71,31 +83,42 @@ export class Deploys {
   }
 
   /** The orders that this node performs or prepares for. */
-  get underWay(): { readonly id: string; readonly share?: number }[] {
-    const own = [...this.#underWay].map(([id, { work }]) => ({ id, share: work.share }));
+  get underWay(): {
+    readonly id: string;
+    readonly share?: number;
+    readonly checkedCount?: number;
+  }[] {
+    const own = [...this.#underWay].map(([id, { work }]) => ({
+      id,
+      ...(work.share !== undefined && { share: work.share }),
+      ...(work.checkedCount !== undefined && { checkedCount: work.checkedCount }),
+    }));
     const { preparing } = this.running;
-    const all =
-      preparing === undefined || this.#underWay.has(preparing.id) ? own : [...own, preparing];
-    return all.map(({ id, share }) => (share === undefined ? { id } : { id, share }));
+    if (preparing === undefined || this.#underWay.has(preparing.id)) return own;
+    return [...own, { id: preparing.id, share: preparing.share }];
   }
 
   /**
    * Deploys a bundle to the cluster.
-   * @param trialMs how long this node tries the code before the others load it
-   * @throws LatticeError `failed_precondition` if the deploy is refused; others if the cluster is
-   *   unhealthy
+   * @throws LatticeError `failed_precondition` if the deploy is refused, with the `impact` as its data
+   *   if that is the reason; others if the cluster is unhealthy
    */
-  deploy(order: Order, file: string, source: Uint8Array, trialMs?: number): Promise<Deployed> {
-    return this.#once(order, (work) => this.#deploy(order, work, { file, source, trialMs }));
+  deploy(
+    order: Order,
+    file: string,
+    source: Uint8Array,
+    options: DeployOptions = {},
+  ): Promise<Deployed> {
+    return this.#once(order, (work) => this.#deploy(order, work, { file, source, ...options }));
   }
 
   async #deploy(
     order: Order,
     work: Work,
-    { file, source, trialMs }: { file: string; source: Uint8Array; trialMs: number | undefined },
+    { file, source, trialMs, force = false }: { file: string; source: Uint8Array } & DeployOptions,
   ): Promise<Deployed> {
     const { platform, clusterNow } = this.#runtime;
-    let surveyed: Surveyed = {};
+    let impact: readonly Impact[] = [];
     let unprepared: readonly Unprepared[] = [];
     const deployed = await this.#release(order, async (history, publish) => {
       const id = `${numberOf(history) + 1}-${platform.ids.unique()}`;
@@ -103,9 +126,13 @@ export class Deploys {
       this.#onTrial.add(bundle);
       try {
         await this.#store.put(bundle, source);
-        surveyed = await warningsOf(await this.#try(bundle, source, trialMs, efforts.deploy));
-        if (trialMs !== 0) refuseDanger(surveyed.impact ?? []);
-        unprepared = await this.#prepare(order, work, history, { bundle, isUrgent: false });
+        const survey = await this.#try(bundle, source, trialMs);
+        // No key works under code that no node can load, so other code makes nothing worse.
+        const isForced = force || this.running.phase === "broken";
+        const build = (beside: Beside): Promise<readonly Unprepared[]> =>
+          this.#prepare(order, work, history, { bundle, isUrgent: false, ...beside });
+        unprepared = await checkWhile(survey, build, { isForced, work });
+        impact = warningsIn(survey.impact);
       } catch (error) {
         // If this fails, the next deploy deletes the bundle.
         await this.#store.drop(bundle).catch(() => undefined);
@@ -115,7 +142,7 @@ export class Deploys {
       }
       return publish(withDeploy(history, order, bundle, clusterNow()));
     });
-    return withWarnings(deployed, surveyed, unprepared);
+    return withWarnings(deployed, impact, unprepared);
   }
 
   /**
@@ -129,7 +156,12 @@ export class Deploys {
   ): Promise<AsyncIterable<CheckProgress>> {
     const { platform } = this.#runtime;
     const bundle = this.#bundleOf(`0-${platform.ids.unique()}`, file, source);
-    return this.#try(bundle, source, trialMs, efforts.check);
+    const survey = await this.#try(bundle, source, trialMs);
+    return (async function* () {
+      for (const steps of [survey.sample(), survey.rest(0)])
+        for await (const _ of steps) yield { keyCount: survey.keyCount };
+      yield { keyCount: survey.keyCount, impact: survey.impact };
+    })();
   }
 
   /**
@@ -160,8 +192,9 @@ export class Deploys {
     });
     // Hidden data stays stored, so it can be counted after the switch.
     const plans = rollbackPlans(before, this.#definitions(), deployed.release.bundle?.id ?? "");
-    const steps = survey(this.#runtime, plans, deployed.nodes, efforts.rollback);
-    return withWarnings(deployed, await warningsOf(steps), unprepared);
+    const survey = new Survey(this.#runtime, plans);
+    await Array.fromAsync(survey.sample());
+    return withWarnings(deployed, warningsIn(survey.impact), unprepared);
   }
 
   /**
@@ -217,13 +250,14 @@ export class Deploys {
     { id }: Order,
     work: Work,
     history: History,
-    code: Pick<Plan, "bundle" | "isUrgent">,
+    { check, ...code }: Pick<Plan, "bundle" | "isUrgent"> & Partial<Beside>,
   ): Promise<readonly Unprepared[]> {
     const advanced = (share: number): void => {
       work.share = share;
+      check?.();
       if (newerOf(history, this.running.history) !== history) throw cameFirst();
     };
-    return prepareAll(this.#runtime, { id, at: work.at, ...code, advanced });
+    return prepareAll(this.#runtime, { id, at: work.at, isHeld: () => false, ...code, advanced });
   }
 
   /**
@@ -262,20 +296,14 @@ export class Deploys {
   }
 
   /** Has all nodes load a new bundle, and returns the survey of its impact on their keys. */
-  async #try(
-    bundle: Bundle,
-    source: Uint8Array,
-    trialMs: number | undefined,
-    effort: Effort,
-  ): Promise<AsyncIterable<CheckProgress>> {
-    const { self, requests, cluster } = this.#runtime;
+  async #try(bundle: Bundle, source: Uint8Array, trialMs: number | undefined): Promise<Survey> {
+    const { requests } = this.#runtime;
     const usualMs = requests.peers.length === 0 ? defaultTrialMs.alone : defaultTrialMs.cluster;
     await this.#verify(bundle, trialMs ?? usualMs, source);
     const next = this.running.definitionsOf(bundle.id);
     if (next === undefined) throw refusal("too many deploys and checks are under way; try again");
     const plans = deployPlans(this.#definitions(), next, bundle.id);
-    const peers = requests.peers.filter((node) => cluster.members.get(node)?.status !== "dead");
-    return survey(this.#runtime, plans, [self, ...peers], effort);
+    return new Survey(this.#runtime, plans, bundle);
   }
 
   /**
@@ -314,23 +342,14 @@ const lookMs = 250;
 const endedKeptMs = 60_000;
 const notAccepting = "does not accept deploys: restart it with --accept-deploys";
 
-/** Refuses code that would block or end one node after the other. */
-function refuseDanger(impact: readonly Impact[]): void {
-  for (const { function: name, danger } of impact) {
-    const way =
-      "look into it with deploy --check, or if it is only slow, deploy anyway with --trial 0s";
-    if (danger !== undefined) throw refusal(`${name}: ${danger}; ${way}`);
-  }
-}
-
 function withWarnings(
   deployed: Deployed,
-  surveyed: Surveyed,
+  impact: readonly Impact[],
   unprepared: readonly Unprepared[],
 ): Deployed {
   return {
     ...deployed,
-    ...surveyed,
+    ...(impact.length > 0 && { impact }),
     ...(unprepared.length > 0 && { unprepared }),
   };
 }

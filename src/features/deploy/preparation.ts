@@ -25,6 +25,8 @@ export interface Plan extends Omit<PrepareRequest, "bundleId" | "share" | "sweep
   readonly bundle: Bundle | undefined;
   /** Is told the progress after each round. It throws to end the preparation. */
   readonly advanced: (share: number) => void;
+  /** Whether the switch must still wait for something else. Until then the nodes keep what they have built. */
+  readonly isHeld: () => boolean;
 }
 
 /**
@@ -33,7 +35,7 @@ export interface Plan extends Omit<PrepareRequest, "bundleId" | "share" | "sweep
  */
 export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly Unprepared[]> {
   const { self, requests, scheduler, platform } = runtime;
-  const { bundle, advanced, ...order } = plan;
+  const { bundle, advanced, isHeld, ...order } = plan;
   const reloaded = new Set<string>();
   let [share, steps, advancedAt] = [0, "", platform.clock.now()];
   const sweeps = new Sweeps();
@@ -62,18 +64,18 @@ export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly
     )?.problem;
     if (problem !== undefined) throw refusal(problem);
     share = answers.reduce((sum, answer) => sum + (answer?.share ?? 0), 0) / answers.length;
-    const next = sweeps.after(answers);
+    const next = isHeld() ? "hold" : sweeps.after(answers);
     if (next !== "switch") share = Math.min(share, almostReady);
     advanced(share);
     const [before, now] = [steps, platform.clock.now()];
     steps = answers.map((answer) => answer?.stepCount).join();
-    if (steps !== before || next === "sweep") advancedAt = now;
+    if (steps !== before || ["sweep", "hold"].includes(next)) advancedAt = now;
     if (next === "switch" || now >= advancedAt + stalledMs) {
       return nodes
         .map((node, at) => ({ node, problem: shortfallOf(answers[at]) }))
         .filter((one) => one.problem !== "");
     }
-    if (next === "wait") await pause(scheduler, Math.min(waitMs, sweeps.pauseMsMax));
+    if (next !== "sweep") await pause(scheduler, Math.min(waitMs, sweeps.pauseMsMax));
   }
 }
 

@@ -109,8 +109,8 @@ function extended(history: History, next: Omit<Release, "number" | "at">, now: n
 }
 
 /** The error of a deploy or rollback that has not moved the history. */
-export function refusal(why: string): LatticeError {
-  return new LatticeError("failed_precondition", `nothing was changed: ${why}`);
+export function refusal(why: string, data?: object): LatticeError {
+  return new LatticeError("failed_precondition", `nothing was changed: ${why}`, { data });
 }
 
 /** Why a deploy or rollback ends if a later one begins while it builds its indexes. */

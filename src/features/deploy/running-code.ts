@@ -139,10 +139,12 @@ export class RunningCode {
       return history?.[0]?.bundle?.id === id ? pieceOf(source!, index) : null;
     },
     examine: (assignment) => {
-      const { bundleId, functionName } = assignment.plan;
+      const { bundleId, functionName, isAhead } = assignment.plan;
       if (bundleId === undefined) return examineKeys(this.#runtime, assignment, undefined);
       const next = this.definitionsOf(bundleId)?.get(functionName);
-      return next === undefined ? null : examineKeys(this.#runtime, assignment, next);
+      if (next === undefined) return null;
+      const running = isAhead ? this.#copyOfRunning().get(functionName) : undefined;
+      return examineKeys(this.#runtime, assignment, { next, running });
     },
   };
 
@@ -156,6 +158,14 @@ export class RunningCode {
       ? this.#switched!.functions
       : this.#verified.get(bundleId)?.functions;
     return functions && definitionsIn(new Registry(functions));
+  }
+
+  /** The functions that this node serves, in a registry of their own, since a trial may interrupt them. */
+  #copyOfRunning(): Definitions {
+    const { registry } = this.#runtime;
+    const names = this.phase === "running" ? registry.names : [];
+    const entries = names.map((name) => [name, registry.find(name).definition] as const);
+    return definitionsIn(new Registry(Object.fromEntries(entries) as Functions));
   }
 
   #prepare(request: PrepareRequest): Preparation | "unloaded" | null {

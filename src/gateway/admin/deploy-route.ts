@@ -3,17 +3,17 @@
  *
  *   POST /admin/deploy?file=functions.ts     the body is a bundle
  *          &trialMs=…                        how long one node tries it first
+ *          &force                            deploy whatever the check of the keys finds
  *   POST /admin/check-deploy?file=…          the same, but it only reports
  *   POST /admin/rollback?to=3                without `to`, one release back
  *          &id=…                             a repeated request creates no second release
  *          &by=…                             the author, if there is no `auth`
- *          &misfits                          the caller knows findings of the type `misfit`
  */
 import { codeFunction } from "../../features/deploy/code-store.ts";
 import type { Deployed, Deploys } from "../../features/deploy/deploys.ts";
 import type { Order } from "../../features/deploy/releases.ts";
-import type { CheckProgress, Impact, Surveyed } from "../../model/deploy-impact.ts";
-import { LatticeError } from "../../model/error.ts";
+import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
+import { LatticeError, withDetails } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { isGranted } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -33,9 +33,17 @@ export async function deploy(node: LatticeNode, request: AdmittedRequest): Promi
   const deploys = demandDeploy(node, request);
   const source = await request.http.readBody(limits.bundleBytesMax);
   const file = wordOf(request, "file") ?? "";
-  const deployed = await deploys.deploy(orderOf(node, request), file, source, trialMsOf(request));
-  return shownTo(request, deployed);
+  const [order, trialMs] = [orderOf(node, request), trialMsOf(request)];
+  const force = new URLSearchParams(request.query).has("force");
+  try {
+    return shownTo(request, await deploys.deploy(order, file, source, { trialMs, force }));
+  } catch (error) {
+    if (!(error instanceof LatticeError) || error.data === undefined) throw error;
+    throw withDetails(error, { data: shownTo(request, error.data as Surveyed) });
+  }
 }
+
+type Surveyed = Pick<CheckProgress, "impact">;
 
 export async function checkDeploy(
   node: LatticeNode,
@@ -64,12 +72,7 @@ function shownTo<T extends Surveyed>({ principal }: AdmittedRequest, answer: T):
         .map(({ key }) => ({ key })),
     })),
   });
-  const { impact, types } = answer;
-  return {
-    ...answer,
-    ...(impact && { impact: impact.map(shown) }),
-    ...(types && { types: types.map(shown) }),
-  };
+  return { ...answer, ...(answer.impact && { impact: answer.impact.map(shown) }) };
 }
 
 function trialMsOf(request: AdmittedRequest): number | undefined {

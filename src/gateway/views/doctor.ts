@@ -54,6 +54,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     now,
     misfits,
     changedKinds,
+    schemaFlaws,
     failingTimers,
   ] = await Promise.all([
     survey(node, "health"),
@@ -73,6 +74,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     bucketNowOf(node),
     survey(node, "misfits"),
     survey(node, "changedKinds"),
+    survey(node, "schemaFlaws"),
     failingTimersOf(node, principal),
   ]);
   const isWaiting = hasSilent(members, health);
@@ -110,6 +112,11 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...(isWaiting ? [] : [numberOfNodes(setup)]),
     ...setupFindingsOf(setup),
     ...misfitFindingsOf(misfits),
+    ...[...new Set([...schemaFlaws.values()].flat())].map((what) => ({
+      isGood: false,
+      what: printable(what),
+      advice: "correct the field's definition, and deploy it",
+    })),
     ...bucketFindingsOf(health, now),
     versionsFindingOf(health),
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),

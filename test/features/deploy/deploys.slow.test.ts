@@ -67,7 +67,9 @@ function newStage(seed = 1) {
     /** In two pieces. */
     deploy(host: string, word: string, id = `order-${++orderCount}`) {
       const source = new TextEncoder().encode(word.padStart(600_000));
-      return cluster.node(host).deploys!.deploy({ id, by: "ann" }, `${word}.ts`, source, 0);
+      return cluster
+        .node(host)
+        .deploys!.deploy({ id, by: "ann" }, `${word}.ts`, source, { trialMs: 0 });
     },
     /** What the keys answer. */
     async words(host: string): Promise<string[]> {
@@ -256,7 +258,7 @@ test("a node that is trying a release refuses to roll back the one before it", a
   await stage.settled(stage.deploy("a", "good"));
   const deploys = stage.node("a").deploys!;
   const source = new TextEncoder().encode("bad");
-  const deployed = deploys.deploy({ id: "bad", by: "ann" }, "bad.ts", source, 5_000);
+  const deployed = deploys.deploy({ id: "bad", by: "ann" }, "bad.ts", source, { trialMs: 5_000 });
   const rollBack = () => stage.settled(deploys.rollBack({ id: "back", by: "ann" }, undefined));
   await stage.sleep(1_000);
   await assert.rejects(rollBack(), /bad.ts is still in its trial/);
@@ -270,7 +272,7 @@ test("peers get a new bundle from the deploying node while its store is out of r
   const source = new TextEncoder().encode("new");
   const deployed = stage
     .node("a")
-    .deploys!.deploy({ id: "new", by: "ann" }, "new.ts", source, 5_000);
+    .deploys!.deploy({ id: "new", by: "ann" }, "new.ts", source, { trialMs: 5_000 });
   await stage.sleep(1_000);
   const lost = new LatticeError("unavailable", "its primary has died");
   t.mock.method(CodeStore.prototype, "piece", () => Promise.reject(lost));

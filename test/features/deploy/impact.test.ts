@@ -2,12 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
-import { hasFailures } from "../../../src/cli/deploy/impact-text.ts";
 import type { Functions } from "../../../src/definition/function-definition.ts";
 import type { TableKind } from "../../../src/definition/kinds.ts";
 import type { Migrate } from "../../../src/definition/migration.ts";
-import { crdt, defineFunction, type Value } from "../../../src/entry/main.ts";
-import type { Impact, Surveyed } from "../../../src/model/deploy-impact.ts";
+import { crdt, defineFunction, type LatticeError, type Value } from "../../../src/entry/main.ts";
+import { hasFailures, type Impact } from "../../../src/model/deploy-impact.ts";
 import { loadYjs } from "../../../src/state/yjs.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { codeWorld } from "./code-world.ts";
@@ -51,9 +50,9 @@ async function start() {
     cluster.settled(Promise.all(Array.from({ length: 30 }, (_, n) => item(n).set(n))));
   await fill();
   const order = () => ({ id: String(cluster.time.now), by: "ann" });
-  async function survey(functions: Functions, onStep?: () => unknown): Promise<Surveyed> {
+  async function survey(functions: Functions, onStep?: () => unknown): Promise<readonly Impact[]> {
     for await (const step of await deploys.check("new.ts", sourceOf(functions), 0)) {
-      if (step.impact !== undefined) return step;
+      if (step.impact !== undefined) return step.impact;
       await onStep?.();
     }
     assert.fail("the check ended without a report");
@@ -61,12 +60,13 @@ async function start() {
   return Object.assign(cluster, {
     item,
     fill,
-    survey: (functions: Functions, onStep?: () => unknown) =>
+    check: (functions: Functions, onStep?: () => unknown) =>
       cluster.settled(survey(functions, onStep)),
-    check: async (functions: Functions, onStep?: () => unknown) =>
-      (await cluster.settled(survey(functions, onStep))).impact!,
-    deploy: (functions: Functions) =>
-      cluster.settled(deploys.deploy(order(), "new.ts", sourceOf(functions), 100)),
+    deploy: (functions: Functions, force = false) =>
+      cluster.time.settled(
+        deploys.deploy(order(), "new.ts", sourceOf(functions), { trialMs: 100, force }),
+        600_000,
+      ),
     rollBack: (to: number) => cluster.settled(deploys.rollBack(order(), to)),
     hashes: () =>
       [...cluster.node("a").parts.partitions.held()].flatMap(([, replica]) =>
@@ -78,9 +78,22 @@ async function start() {
 const countsOf = (impact: readonly Impact[] = []) =>
   Object.fromEntries(
     impact.flatMap(({ function: name, findings }) =>
-      findings.map(({ type, detail, keyCount }) => [`${name} ${type} ${detail}`.trim(), keyCount]),
+      findings.map(({ type, detail, keyCount, isKnown }) => [
+        `${name} ${isKnown ? "known " : ""}${type} ${detail}`.trim(),
+        keyCount,
+      ]),
     ),
   );
+
+/** Returns the findings for which a deploy is refused. */
+async function refused(deploy: Promise<unknown>) {
+  const error = await deploy.then(
+    () => assert.fail("it was deployed"),
+    (thrown: unknown) => thrown as LatticeError,
+  );
+  assert.match(error.message, /^nothing was changed: the code does not fit .*--force/);
+  return countsOf((error.data as { impact: Impact[] }).impact);
+}
 
 test("deploys and rollbacks name only the functions and fields that hold data", async () => {
   const stage = await start();
@@ -160,18 +173,18 @@ test("a check names stored values that contradict a new initial value, and no ot
   ];
   const stage = await start();
   for (const [before, stored, after, found] of cases) {
-    await stage.deploy({ item: holderOf(before, stored) });
+    await stage.deploy({ item: holderOf(before, stored) }, true);
     await stage.fill();
-    const { impact, types } = await stage.survey({ item: holderOf(after) });
+    const impact = await stage.check({ item: holderOf(after) });
     const labels = found === undefined ? [] : ["cell", "row.field", "cells.*", "records.*.field"];
     const expected = labels.map((label) => [`item mistyped ${label}${found!}`, 1]);
     for (const label of before === null ? ["cell", "row.field"] : [])
-      expected.push([
-        `item mistyped ${label} was never written, so it turns from null into a string`,
-        28,
-      ]);
-    const counts = [impact, countsOf(types)];
-    assert.deepEqual(counts, [[], Object.fromEntries(expected)], JSON.stringify([before, after]));
+      expected.push([`item unwritten ${label} turns from null into a string`, 28]);
+    assert.deepEqual(
+      countsOf(impact),
+      Object.fromEntries(expected),
+      JSON.stringify([before, after]),
+    );
     for (const key of stored.keys()) await stage.settled(stage.item(key).remove());
   }
   await stage.end();
@@ -183,29 +196,30 @@ test("types are compared after migrate, by deploys too, and also in a field that
   await stage.fill();
   const item = holderOf(0, [], 1);
   const left = { "item mistyped records.*.field is a string, but starts as a number": 1 };
-  assert.deepEqual(countsOf((await stage.survey({ item })).types), left);
-  assert.deepEqual(countsOf((await stage.deploy({ item })).types), left);
+  assert.deepEqual(await refused(stage.deploy({ item })), left);
 
   const euros = defineFunction({ state: { euros: crdt.register("") }, handlers: { get: () => 0 } });
-  assert.deepEqual(countsOf((await stage.survey({ item: euros })).types), {
+  assert.deepEqual(countsOf(await stage.check({ item: euros })), {
+    "item hidden-field cell": 1,
+    "item hidden-field row": 1,
+    "item hidden-field cells": 1,
+    "item hidden-field records": 1,
     "item mistyped euros is a number, but starts as a string": 30,
   });
   await stage.end();
 });
 
-test("a comparison of types says which keys it has missed, and fails no check", async () => {
+test("a field that returns as another kind is refused", async () => {
   const stage = await start();
-  const state = { ...itemOf().state, added: crdt.register(0) };
-  const item = defineFunction({ state, handlers: { get: () => 0 } });
-  const functions = { item, unused: itemOf() };
-  const { impact, types } = await stage.survey(functions, () => {
-    for (const host of ["b", "c"]) if (stage.nodes.has(host)) stage.crash(host);
+  await stage.deploy({ item: other });
+  const item = defineFunction({ state: { ...other.state, euros: crdt.counter() } });
+  assert.deepEqual(await refused(stage.deploy({ item })), {
+    "item other-kind state.euros has become a counter, but holds a register": 30,
   });
-  assert.deepEqual([impact, types?.[0]?.isComplete], [[], false]);
   await stage.end();
 });
 
-test("a check finds keys that fail or grow too large and changes nothing, and a deploy warns of them", async () => {
+test("a check finds keys that fail or grow too large and changes nothing, and a deploy needs force", async () => {
   const stage = await start();
   await stage.settled(stage.item(1).describe());
   const item = defineFunction({
@@ -218,16 +232,14 @@ test("a check finds keys that fail or grow too large and changes nothing, and a 
       cents.set(euros.value * 100);
     },
     index: {
-      cents: ({ cents }) =>
-        cents.value === 300 ? assert.fail() : "x".repeat(cents.value === 400 ? 2_000 : 1),
+      cents: ({ cents }) => (cents.value === 300 ? assert.fail() : 1),
     },
     handlers: { touch: () => 0 },
   });
   const failures = {
     "item migrate-failed thrown": 3,
     "item migrate-failed too_large": 1,
-    "item index-failed thrown": 1,
-    "item unindexed cents": 2,
+    "item index-failed cents thrown": 1,
   };
   await stage.sleep(1_000);
   const hashes = stage.hashes();
@@ -236,23 +248,39 @@ test("a check finds keys that fail or grow too large and changes nothing, and a 
     "item migrated from version 1 to 2": 26,
   });
   assert.deepEqual(stage.hashes(), hashes);
-  const { impact, release } = await stage.deploy({ item });
+  assert.deepEqual(await refused(stage.deploy({ item })), failures);
+  const { impact, release } = await stage.deploy({ item }, true);
   assert.deepEqual([countsOf(impact), release.number], [failures, 1]);
+
+  const known = Object.entries(failures).map(([what, count]) => [
+    what.replace(" ", " known "),
+    count,
+  ]);
+  assert.deepEqual(countsOf((await stage.deploy({ item })).impact), Object.fromEntries(known));
+  const index = {
+    ...item.index,
+    added: ({ cents }: { cents: { value: number } }) => (cents.value === 300 ? assert.fail() : 1),
+  };
+  const wider = defineFunction({ state, version: 2, migrate: item.migrate as never, index });
+  assert.equal((await refused(stage.deploy({ item: wider })))["item index-failed added thrown"], 1);
   await stage.end();
 });
 
-test("a migration that repeats, will not run, or is removed too early gets a warning", async () => {
+test("a migration that repeats or is removed too early is refused, and one that will not run is named", async () => {
   const stage = await start();
   const inPlace = itemOf(({ euros }) => euros.set(euros.value * 100));
-  assert.equal(countsOf(await stage.check({ item: inPlace }))["item repeated euros"], 29);
+  assert.deepEqual(await refused(stage.deploy({ item: inPlace })), { "item repeated euros": 29 });
   assert.equal((await stage.deploy({ item: inCents })).impact, undefined);
   await stage.settled(stage.item(1).set(1));
   assert.equal((await stage.deploy({ item: inCents })).impact, undefined);
   assert.equal(countsOf(await stage.check({ item: inPlace }))["item skipped 2"], 1);
-  assert.deepEqual(countsOf(await stage.check({ item: itemOf() })), {
+  assert.deepEqual(await refused(stage.deploy({ item: itemOf() })), {
     "item outdated 2": 29,
     "item lowered 1": 1,
   });
+  const { cents: _, ...earlier } = state;
+  const reverted = await stage.check({ item: defineFunction({ state: earlier }) });
+  assert.deepEqual(countsOf(reverted), { "item hidden-field cents": 1, "item lowered 1": 1 });
   await stage.fill();
   assert.deepEqual(countsOf(await stage.check({ item: itemOf() })), { "item lowered 1": 30 });
   await stage.end();
@@ -300,7 +328,7 @@ const withRows = (row: z.ZodType<Value>, migrate?: Migrate<{ rows: TableKind<Val
 
 test("a check finds the stored values that a schema rejects, also deep in a table", async (t) => {
   const stage = await start();
-  await stage.deploy({ item: withRows(z.union([z.string(), z.number()])) });
+  await stage.deploy({ item: withRows(z.union([z.string(), z.number()])) }, true);
   const large = stage.node("a").get<ReturnType<typeof withRows>>("item", "large");
   for (const from of [0, 5_000]) await stage.settled(large.fill(from));
   const before = stage.hashes();
@@ -318,7 +346,7 @@ test("a check finds the stored values that a schema rejects, also deep in a tabl
     [...seen].some((count) => count > 0 && count < 10_000),
     "a turn ends within the table",
   );
-  assert.deepEqual(countsOf(impact), { "item misfit euros": 2, "item misfit rows": 1 });
+  assert.deepEqual(countsOf(impact), { "item known misfit euros": 2, "item misfit rows": 1 });
   assert.equal(rowCount, 10_000);
   assert.ok(hasFailures(impact[0]!) && impact[0]!.isComplete && impact[0]!.keyCount === 31);
   const [example] = impact[0]!.findings.find(({ detail }) => detail === "rows")!.examples;
@@ -327,8 +355,15 @@ test("a check finds the stored values that a schema rejects, also deep in a tabl
 
   const mended = withRows(z.string(), ({ rows }) => rows.delete(9_999));
   assert.equal(countsOf(await stage.check({ item: mended }))["item misfit rows"], undefined);
-  const deployed = await stage.deploy({ item: withRows(z.string()) });
-  assert.equal(countsOf(deployed.impact)["item misfit rows"], 1);
+  assert.equal((await refused(stage.deploy({ item: withRows(slow) })))["item misfit rows"], 1);
+
+  // One row that fails already does not excuse the others.
+  await stage.deploy({ item: withRows(z.number()) }, true);
+  await stage.deploy({ item: withRows(z.number()) });
+  assert.equal(
+    (await refused(stage.deploy({ item: withRows(z.boolean()) })))["item misfit rows"],
+    1,
+  );
   await stage.end();
 });
 
@@ -351,8 +386,90 @@ test("a check names the columns that a schema drops, and a rollback the values t
   assert.deepEqual(countsOf((await stage.rollBack(1)).impact), {
     "item misfit days": 2,
     "item misfit hosts": 2,
-    "item hidden-field days.*.note": 28,
-    "item hidden-field hosts.*.note": 28,
+    "item dropped days.*.note": 28,
+    "item dropped hosts.*.note": 28,
   });
+  await stage.end();
+});
+
+test("a deploy is refused for nested columns that a schema forgets, and values that it replaces", async () => {
+  const stage = await start();
+  const withOrder = (Order: z.ZodType<object>) =>
+    defineFunction({
+      state: {
+        euros: state.euros,
+        rows: crdt.table(z.object({ order: Order })),
+        all: crdt.map(crdt.record(z.object({ order: Order.nullable().default(null) }))),
+      },
+      handlers: {
+        set({ state }, key: number) {
+          const homes = { "ann@example.org": { city: "Graz", zip: "8010" } };
+          const order = { phase: key < 2 ? "refunded" : "open", homes, lines: [{ off: 5 }] };
+          state.rows.set(1, { order });
+          state.all.at("a").update({ order });
+        },
+      },
+    });
+  await stage.deploy({ item: withOrder(z.looseObject({})) });
+  await stage.fill();
+  const item = withOrder(
+    z.object({
+      phase: z.enum(["open"]).catch("open"),
+      homes: z.record(z.string(), z.object({ city: z.string() })),
+      lines: z.array(z.object({})),
+    }),
+  );
+  const found = ["rows", "all"].flatMap((field) => [
+    [`item replaced ${field}.*.order.phase`, 2],
+    [`item dropped ${field}.*.order.homes.*.zip`, 30],
+    [`item dropped ${field}.*.order.lines.*.off`, 30],
+  ]);
+  assert.deepEqual(await refused(stage.deploy({ item })), Object.fromEntries(found));
+  await stage.deploy({ item }, true);
+  assert.equal((await stage.deploy({ item })).release.number, 3);
+  await stage.end();
+});
+
+test("a deploy checks the keys beyond its sample while it builds, and waits for them", async (t) => {
+  const stage = await start();
+  const keys = Array.from({ length: 600 }, (_, key) => key);
+  await stage.settled(Promise.all(keys.map((key) => stage.item(key).set(key))));
+  // Each key takes time, so that the sample reaches few of them.
+  const checked = new Set<number>();
+  for (const host of ["a", "b", "c"]) {
+    const { clock } = stage.node(host).parts.foundation.platform;
+    const now = clock.now.bind(clock);
+    t.mock.method(clock, "now", () => now() + checked.size * 10);
+  }
+  let hasBuiltBeside = false;
+  const codeOf = (isLastBad: boolean) => {
+    const Euros = z.number().refine((euros) => {
+      checked.add(euros);
+      const [order] = stage.node("a").deploys!.underWay;
+      hasBuiltBeside ||= order?.share !== undefined && order.checkedCount !== undefined;
+      return !isLastBad || checked.size < keys.length;
+    });
+    const fields = { ...state, euros: crdt.register(Euros, 0) };
+    return {
+      item: defineFunction({ state: fields, index: { cents: ({ cents }) => cents.value } }),
+    };
+  };
+  assert.deepEqual(await refused(stage.deploy(codeOf(true))), { "item misfit euros": 1 });
+  assert.ok(hasBuiltBeside);
+  assert.equal(stage.node("a").deploys!.running.release, 0);
+  assert.equal((await stage.deploy(codeOf(false))).release.number, 1);
+  await stage.end();
+});
+
+test("a deploy is refused if some keys stay out of reach", async (t) => {
+  const stage = await start();
+  const { routes } = stage.node("a").parts;
+  const primaryOf = routes.primaryOf.bind(routes);
+  const lost = stage.node("a").parts.partitions.partitionOf("item/1");
+  t.mock.method(routes, "primaryOf", (at: number) => (at === lost ? undefined : primaryOf(at)));
+  await assert.rejects(
+    stage.deploy({ item: inCents }),
+    /some keys of item, unused are out of reach.*--force/,
+  );
   await stage.end();
 });

@@ -52,7 +52,7 @@ async function start() {
   await cluster.sleep(2 * ttlMs);
   const before = await cluster.settled(changeTimes());
   const order = () => ({ id: String(cluster.time.now), by: "ann" });
-  const deploy = node.deploys!.deploy(order(), "new.ts", Uint8Array.of(0), 100);
+  const deploy = node.deploys!.deploy(order(), "new.ts", Uint8Array.of(0), { trialMs: 100 });
   const { impact } = await cluster.settled(deploy);
   await cluster.sleep(1_000);
   return Object.assign(cluster, {

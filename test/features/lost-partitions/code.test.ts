@@ -27,7 +27,9 @@ for (const { way, hasBucket } of recoveries)
     const deploys = survivor.deploys!;
     // Each bundle is stored in two pieces.
     const deploy = (id: string) =>
-      time.settled(deploys.deploy({ id, by: "ann" }, id, Buffer.from(id.padStart(600_000)), 0));
+      time.settled(
+        deploys.deploy({ id, by: "ann" }, id, Buffer.from(id.padStart(600_000)), { trialMs: 0 }),
+      );
     await deploy("saved");
     await time.sleep(15_000);
     bank.bucket.isDown = true;

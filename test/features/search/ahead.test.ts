@@ -75,7 +75,7 @@ async function started(hosts = ["a", "b", "c"]) {
     statuses,
     built,
     deploy: (code: string, host = "a", by = order()) =>
-      cluster.node(host).deploys!.deploy(by, code, new TextEncoder().encode(code), 0),
+      cluster.node(host).deploys!.deploy(by, code, new TextEncoder().encode(code), { trialMs: 0 }),
     rollBack: (to?: number) => cluster.node("a").deploys!.rollBack(order(), to),
     indexBytes: () =>
       [...cluster.nodes.values()].reduce(

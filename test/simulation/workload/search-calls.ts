@@ -258,7 +258,7 @@ export class SearchCalls {
     this.#setting.faults.ledger.note(`${what} begins`);
     if (isRollback)
       await deploys.rollBack(order, draw < 0.1 ? this.#pick(history).number : undefined);
-    else await deploys.deploy(order, "stock.ts", new TextEncoder().encode(edition), 0);
+    else await deploys.deploy(order, "stock.ts", new TextEncoder().encode(edition), { trialMs: 0 });
     return what;
   }
 

@@ -1,5 +1,5 @@
 /** Examines the keys that this node leads, for a limited time and without changing them. */
-import type { Finding } from "../../../model/deploy-impact.ts";
+import type { Finding, FindingType } from "../../../model/deploy-impact.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { splitEntityName, type PartitionId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
@@ -9,7 +9,7 @@ import type { Entity } from "../../../state/entity.ts";
 import { versionOf } from "../../../state/envelope/code-version.ts";
 import { filledFieldsOf, isFilled } from "../../../state/filled-fields.ts";
 import { Findings } from "./findings.ts";
-import { KeyTrial, type Paused } from "./key-trial.ts";
+import { KeyTrial, type Paused, type Tried } from "./key-trial.ts";
 import type { Plan } from "./plan.ts";
 
 /**
@@ -35,16 +35,16 @@ export interface Examined {
 /** Copies of keys are collected until they have this size, and then examined together. */
 const batchBytes = 16 * 1024;
 
-/** @param next the new definition, if its code is to be tried */
+/** @param code the definitions, if the new one is to be tried */
 export async function examineKeys(
   runtime: Runtime,
   { plan, cursors, durationMs }: Assignment,
-  next: RegisteredFunction | undefined,
+  code: Tried | undefined,
 ): Promise<Examined> {
   const { platform, walkPacer } = runtime;
   const untilAt = platform.clock.now() + durationMs;
   const findings = new Findings();
-  const trial = next && new KeyTrial(next, plan.retyped ?? [], findings);
+  const trial = code && new KeyTrial(code, plan, findings);
   const left = new Map(cursors.map((cursor) => [cursor[0], cursor]));
   let keyCount = 0;
   const isOver = (): boolean => trial?.danger !== undefined || platform.clock.now() >= untilAt;
@@ -52,9 +52,9 @@ export async function examineKeys(
     const counted = new Set([earlier?.[0]]);
     const count = (copy: Entity): void => {
       if (counted.has(keyOf(copy))) return;
-      noteStored(copy, plan, next, findings);
+      noteStored(copy, plan, code?.next, findings);
       if (plan.addedTtlMs !== undefined && copy.expireAt === undefined)
-        findings.note("expiring", String(plan.addedTtlMs));
+        findings.note({ type: "expiring", detail: String(plan.addedTtlMs) });
       keyCount += 1;
     };
     for await (const copies of batchesOf(runtime, plan, [partition, after])) {
@@ -115,17 +115,14 @@ function noteStored(
   next: RegisteredFunction | undefined,
   findings: Findings,
 ): void {
-  const { isRemoved, dueVersion = 0, loweredVersion = Infinity, isMigrateChanged } = plan;
-  if (isRemoved) findings.note("hidden-function", "");
-  for (const field of hiddenFieldsOf(entity, plan)) findings.note("hidden-field", field);
-  // With new code to try, the trial compares what `migrate` has made of the key.
-  if (next === undefined) findings.noteTypes(entity, plan.retyped ?? []);
+  const { isRemoved, loweredVersion = Infinity, isMigrateChanged } = plan;
+  const note = (type: FindingType, detail: string | number): void =>
+    findings.note({ type, detail: String(detail) });
+  if (isRemoved) note("hidden-function", "");
+  for (const field of hiddenFieldsOf(entity, plan)) note("hidden-field", field);
   const version = versionOf(entity);
-  if (version < dueVersion)
-    findings.note("outdated", String(dueVersion), () => ({ key: keyOf(entity) }));
-  if (version > loweredVersion) findings.note("lowered", String(loweredVersion));
-  if (isMigrateChanged === true && version >= next!.code.version)
-    findings.note("skipped", String(version));
+  if (version > loweredVersion) note("lowered", loweredVersion);
+  if (isMigrateChanged === true && version >= next!.code.version) note("skipped", version);
 }
 
 /** The removed fields in which an entity holds data. */

@@ -1,10 +1,12 @@
 /** Adds up findings about keys, and keeps a few examples of each. */
-import type { Finding, FindingType, KeyExample } from "../../../model/deploy-impact.ts";
-import { splitEntityName } from "../../../model/ids.ts";
-import type { Entity } from "../../../state/entity.ts";
-import { contradictionsIn, type TypedPlace } from "../../../state/initial-types.ts";
+import type { Finding, KeyExample } from "../../../model/deploy-impact.ts";
 
 const examplesMax = 3;
+/** The most findings of one type that are told apart. The names of columns may come from the data. */
+const detailsMax = 32;
+
+/** What a finding is about, whichever keys it is true of. */
+export type Subject = Pick<Finding, "type" | "detail" | "isKnown">;
 
 export class Findings {
   readonly #all = new Map<string, Finding>();
@@ -14,25 +16,26 @@ export class Findings {
   }
 
   /** Counts one key. `example` is called only while examples are wanted. */
-  note(type: FindingType, detail: string, example?: () => KeyExample): void {
-    const isFull = this.#all.get(`${type} ${detail}`)?.examples.length === examplesMax;
+  note({ type, detail, isKnown }: Subject, example?: () => KeyExample): void {
+    const subject = { type, detail, ...(isKnown === true && { isKnown }) };
+    const isFull = this.#all.get(idOf(subject))?.examples.length === examplesMax;
     const examples = isFull || example === undefined ? [] : [example()];
-    this.add({ type, detail, keyCount: 1, examples });
+    this.add({ ...subject, keyCount: 1, examples });
   }
 
-  /** Counts a key for each way in which its values contradict the types of these places. */
-  noteTypes(entity: Entity, places: readonly TypedPlace[]): void {
-    for (const detail of contradictionsIn(entity, places))
-      this.note("mistyped", detail, () => ({ key: splitEntityName(entity.name).key }));
-  }
-
-  add({ type, detail, keyCount, examples }: Finding): void {
-    const known = this.#all.get(`${type} ${detail}`);
-    this.#all.set(`${type} ${detail}`, {
-      type,
-      detail,
-      keyCount: (known?.keyCount ?? 0) + keyCount,
-      examples: [...(known?.examples ?? []), ...examples].slice(0, examplesMax),
+  add(finding: Finding): void {
+    const earlier = this.#all.get(idOf(finding));
+    const isAlike = ({ type, isKnown }: Finding): boolean =>
+      type === finding.type && isKnown === finding.isKnown;
+    if (earlier === undefined && this.list.filter(isAlike).length === detailsMax) return;
+    this.#all.set(idOf(finding), {
+      ...finding,
+      keyCount: (earlier?.keyCount ?? 0) + finding.keyCount,
+      examples: [...(earlier?.examples ?? []), ...finding.examples].slice(0, examplesMax),
     });
   }
+}
+
+export function idOf({ type, detail, isKnown = false }: Subject): string {
+  return `${type} ${isKnown} ${detail}`;
 }

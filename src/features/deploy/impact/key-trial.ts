@@ -16,15 +16,20 @@ import type { RegisteredFunction } from "../../../runtime/registry/registry.ts";
 import { sliceMs } from "../../../runtime/scheduler/time-slice.ts";
 import { messageOf } from "../../../runtime/turns/turn-failures.ts";
 import { Draft } from "../../../state/draft.ts";
+import { stateShape } from "../../../state/drafts/state-shape.ts";
 import type { Entity } from "../../../state/entity.ts";
-import type { TypedPlace } from "../../../state/initial-types.ts";
+import { versionOf } from "../../../state/envelope/code-version.ts";
+import { contradictionsIn, unwrittenIn } from "../../../state/initial-types.ts";
+import { changeOf, storedOtherwise } from "../../../state/other-kinds.ts";
 import { writtenOf } from "../../../state/plain.ts";
 import { tryMigration } from "../../migration/migration.ts";
 import { computeValues } from "../../search/indexed-values.ts";
 import { loadMsMax } from "../load-bundle.ts";
 import { deployedFrameOf } from "../stack-traces.ts";
-import type { Findings } from "./findings.ts";
+import { idOf, type Findings, type Subject } from "./findings.ts";
 import { findMisfits, type RowCursor } from "./misfits.ts";
+import type { Plan } from "./plan.ts";
+import { RunningTrial } from "./running-trial.ts";
 
 /** A key gets its function's deadline, but at least this long, as it does from the watchdog. */
 const keyMsMin = 5_000;
@@ -41,24 +46,35 @@ const codeNames = {
 /** A key whose trial has got as far as a row of one of its tables. */
 export type Paused = readonly [key: string, at: RowCursor];
 
+/** The definitions of a function in the code to try, and in the code that it is to replace. */
+export interface Tried {
+  readonly next: RegisteredFunction;
+  readonly running: RegisteredFunction | undefined;
+}
+
 export class KeyTrial {
   /** Set while the trial of a key takes more than one slice of time. */
   paused: Paused | undefined;
   /** Set once the code had to be interrupted. No more keys are tried then. */
   danger: string | undefined;
   readonly #registered: RegisteredFunction;
-  readonly #retyped: readonly TypedPlace[];
+  readonly #running: RegisteredFunction | undefined;
+  readonly #plan: Plan;
   readonly #findings: Findings;
   readonly #context = createContext();
   readonly #script = new Script("run()");
   #key = "";
+  #before: RunningTrial | undefined;
+  /** The findings that the key has been counted for. */
+  readonly #noted = new Set<string>();
   #failure: keyof typeof codeNames = "migrate-failed";
   /** The rest of the paused key's trial. */
   #begun: Iterator<RowCursor, void> | undefined;
 
-  constructor(registered: RegisteredFunction, retyped: readonly TypedPlace[], findings: Findings) {
-    this.#registered = registered;
-    this.#retyped = retyped;
+  constructor({ next, running }: Tried, plan: Plan, findings: Findings) {
+    this.#registered = next;
+    this.#running = running;
+    this.#plan = plan;
     this.#findings = findings;
   }
 
@@ -82,52 +98,73 @@ export class KeyTrial {
       this.#script.runInContext(this.#context, { timeout });
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
-      count += 1;
-      this.danger = `${codeNames[this.#failure]} did not end within ${timeout / 1_000} s for one key`;
-      this.#findings.note(this.#failure, "interrupted", () => ({ key: this.#key }));
+      [this.#begun, this.paused, count] = [undefined, undefined, count + 1];
+      // The new code has failed on this key, on which the running code does not even end.
+      const isKnown = this.#before?.isAtWork === true;
+      if (!isKnown)
+        this.danger = `${codeNames[this.#failure]} did not end within ${timeout / 1_000} s for one key`;
+      this.#note({ type: this.#failure, detail: "interrupted", isKnown });
     }
     return count;
   }
 
   *#try(copy: Entity, earlier: Paused | undefined): Generator<RowCursor, void> {
+    const { shape } = this.#registered;
+    const before = (this.#before = new RunningTrial(copy, this.#running));
     this.#key = splitEntityName(copy.name).key;
+    this.#noted.clear();
     const from = earlier?.[0] === this.#key ? earlier[1] : undefined;
     try {
       this.#failure = "migrate-failed";
-      const migrated = from
+      const entity = from
         ? (tryMigration(copy, this.#registered)?.migrated ?? copy)
-        : this.#migratedAndIndexed(copy);
+        : this.#migratedAndIndexed(copy, before);
       this.#failure = "misfit";
-      const report = {
-        // The message begins with the key's name, which an example has anyway.
-        misfit: (field: string, { message }: Error) =>
-          this.#note(field, message.slice(copy.name.length + 1)),
-        dropped: (label: string) => this.#findings.note("hidden-field", label),
-      };
-      yield* findMisfits(migrated, this.#registered.shape, report, from);
+      const search = { running: () => before.seen, report: this.#note };
+      yield* findMisfits({ entity, shape }, search, from);
     } catch (error) {
-      this.#failed(error);
+      this.#failed(error, before.seen === "failed");
     }
   }
 
-  #migratedAndIndexed(copy: Entity): Entity {
-    const migrated = this.#migrated(copy);
-    this.#findings.noteTypes(migrated, this.#retyped);
+  /** Notes what the new code cannot use of a key as it is stored. */
+  #compare(copy: Entity, before: RunningTrial): void {
+    const { dueVersion = 0 } = this.#plan;
+    if (versionOf(copy) < dueVersion && before.fillsAnyOf(this.#registered.shape))
+      this.#note({ type: "outdated", detail: String(dueVersion) });
+    for (const field of stateShape(this.#registered.shape).fields) {
+      const stored = storedOtherwise(copy, field);
+      const isKnown = before.declares(field.name);
+      if (stored) this.#note({ type: "other-kind", detail: changeOf(field, stored), isKnown });
+    }
+  }
+
+  #migratedAndIndexed(copy: Entity, before: RunningTrial): Entity {
+    const { retyped = [] } = this.#plan;
+    this.#compare(copy, before);
+    const migrated = this.#migrated(copy, before);
+    for (const detail of contradictionsIn(migrated, retyped))
+      this.#note({ type: "mistyped", detail });
+    for (const { label, type } of unwrittenIn(migrated, retyped))
+      this.#note({ type: "unwritten", detail: `${label} turns from null into ${type}` });
     this.#failure = "index-failed";
-    const { reason, error, unindexed = [] } = computeValues(migrated, this.#registered);
-    if (reason !== undefined) this.#failed(error);
-    for (const name of unindexed)
-      this.#findings.note("unindexed", name, () => ({ key: this.#key }));
+    const { reason, unindexed = [] } = computeValues(migrated, this.#registered);
+    for (const name of reason === undefined ? [] : unindexed) {
+      const alone = computeValues(migrated, this.#registered, { names: [name] });
+      if (alone.reason !== undefined) this.#failed(alone.error, before.failsIndex(name), name);
+    }
     return migrated;
   }
 
-  #migrated(entity: Entity): Entity {
+  #migrated(entity: Entity, before: RunningTrial): Entity {
     const { shape, code } = this.#registered;
     const trial = tryMigration(entity, this.#registered);
     if (trial === undefined) return entity;
     const { from, migrated, repeated } = trial;
-    for (const field of repeated) this.#findings.note("repeated", field);
-    this.#findings.note("migrated", `from version ${from} to ${code.version}`, () => ({
+    for (const field of repeated)
+      this.#note({ type: "repeated", detail: field, isKnown: before.repeats(field) });
+    const detail = `from version ${from} to ${code.version}`;
+    this.#findings.note({ type: "migrated", detail }, () => ({
       key: this.#key,
       before: excerptOf(entity, shape),
       after: excerptOf(migrated, shape),
@@ -135,17 +172,21 @@ export class KeyTrial {
     return migrated;
   }
 
-  #failed(error: unknown): void {
+  /** @param name of the indexed value that has failed */
+  #failed(error: unknown, isKnown: boolean, name?: string): void {
     const kind = error instanceof LatticeError ? error.code : "thrown";
-    this.#note(`${kind} ${deployedFrameOf(error) ?? ""}`.trim(), messageOf(error));
+    const detail = [name, kind, deployedFrameOf(error)].filter(Boolean).join(" ");
+    this.#note({ type: this.#failure, detail, isKnown }, messageOf(error));
   }
 
-  #note(detail: string, message: string): void {
-    this.#findings.note(this.#failure, detail, () => ({
+  readonly #note = (subject: Subject, message?: string): void => {
+    if (this.#noted.has(idOf(subject))) return;
+    this.#noted.add(idOf(subject));
+    this.#findings.note(subject, () => ({
       key: this.#key,
-      error: shortened(readableText(message), 2 * shownLengthMax),
+      ...(message && { error: shortened(readableText(message), 2 * shownLengthMax) }),
     }));
-  }
+  };
 }
 
 /** An entity's written fields as JSON, with the first rows of tables, and long values cut short. */

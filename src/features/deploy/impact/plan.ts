@@ -21,6 +21,8 @@ export interface Plan {
   readonly addedTtlMs?: number | undefined;
   /** The bundle whose `migrate`, `index` and schemas are tried. Without it, no user code runs. */
   readonly bundleId?: string | undefined;
+  /** Whether that bundle has yet to replace the running code, with which its faults are then compared. */
+  readonly isAhead?: boolean;
   readonly isMigrateChanged?: boolean;
   /** The places whose stored values are compared with their new initial values. */
   readonly retyped?: readonly TypedPlace[];
@@ -41,7 +43,9 @@ export function rollbackPlans(
   id: string,
 ): readonly Plan[] {
   const plans = [...before.keys()].map((name): Plan => {
-    const isChecked = Object.values(after.get(name)?.shape ?? {}).some(hasSchema);
+    const next = after.get(name);
+    const isChecked =
+      next && (Object.values(next.shape).some(hasSchema) || addsField(before.get(name), next));
     return { ...removalsOf(name, before, after), bundleId: isChecked ? id : undefined };
   });
   return plans.filter(hasImpact);
@@ -53,18 +57,30 @@ export function deployPlans(before: Definitions, after: Definitions, id: string)
     const removals = removalsOf(name, before, after);
     const [old, next] = [before.get(name), after.get(name)];
     if (next === undefined) return removals;
-    const { migrate } = next.definition;
-    const isCleanup = removals.removedFields.length > 0 || migrate === undefined;
+    const retyped = retypedPlaces(old?.shape ?? {}, next.shape);
+    const dueVersion = dueVersionOf(old, next, removals);
+    const isTried =
+      dueVersion !== undefined || hasCodeToTry(next) || addsField(old, next) || retyped.length > 0;
     return {
       ...removals,
-      dueVersion: isCleanup && old?.code.migrates === true ? old.code.version : undefined,
+      dueVersion,
       loweredVersion: goesBack(old, next) ? next.code.version : undefined,
-      bundleId: hasCodeToTry(next) ? id : undefined,
+      bundleId: isTried ? id : undefined,
+      isAhead: true,
       isMigrateChanged: hasNewMigrate(old, next),
-      retyped: retypedPlaces(old?.shape ?? {}, next.shape),
+      retyped,
     };
   });
-  return plans.filter((plan) => hasImpact(plan) || comparesTypes(plan));
+  return plans.filter(hasImpact);
+}
+
+function dueVersionOf(
+  old: RegisteredFunction | undefined,
+  next: RegisteredFunction,
+  { removedFields }: Plan,
+): number | undefined {
+  const isCleanup = removedFields.length > 0 || !next.code.migrates;
+  return isCleanup && old?.code.migrates === true ? old.code.version : undefined;
 }
 
 function hasCodeToTry({ shape, definition: { migrate, index = {} } }: RegisteredFunction): boolean {
@@ -73,8 +89,9 @@ function hasCodeToTry({ shape, definition: { migrate, index = {} } }: Registered
   );
 }
 
-function comparesTypes({ retyped = [] }: Plan): boolean {
-  return retyped.length > 0;
+/** Keys may still hold a field of the same name from earlier code, and as another kind. */
+function addsField(old: RegisteredFunction | undefined, next: RegisteredFunction): boolean {
+  return Object.keys(next.shape).some((field) => !Object.hasOwn(old?.shape ?? {}, field));
 }
 
 function goesBack(old: RegisteredFunction | undefined, next: RegisteredFunction): boolean {
@@ -100,8 +117,8 @@ function removalsOf(functionName: string, before: Definitions, after: Definition
   return { functionName, isRemoved: shape === undefined, removedFields, inRecords, addedTtlMs };
 }
 
-/** Whether a plan looks for more than the types of values. */
-export function hasImpact({
+/** Whether any key could give a finding. If none could, the keys need not be read. */
+function hasImpact({
   isRemoved,
   removedFields,
   dueVersion,
