@@ -289,8 +289,8 @@ export class Caller implements CallOwner {
     const now = this.#platform.clock.now();
     const link = call.link;
     this.#leave(call, answered);
-    const slot = link === undefined ? -1 : this.#links.slotOf(link);
-    const decision = this.#engine.failed(call, slot < 0 ? undefined : slot, failure, now);
+    const slot = link === undefined ? undefined : this.#links.slotOf(link);
+    const decision = this.#engine.failed(call, slot, failure, now);
     const lacksMajority = failure.code === "unavailable" || failure.code === "degraded_offered";
     if (lacksMajority && decision.type !== "elsewhere") this.#links.dialUnlisted();
     switch (decision.type) {

@@ -138,8 +138,8 @@ export class NodeLinks implements LinkOwner {
   }
 
   /**
-   * A healthy link to a node that the last full table lacked, and that may be across a split. Such a
-   * node may have no slot, and is then never in `tried`, so the caller must limit its attempts.
+   * A healthy link to a node that the last full table lacked, and that may be across a split. In
+   * `tried`, all nodes without a slot count as one, which bounds the attempts at them.
    */
   unlisted(tried: readonly number[]): NodeLink | undefined {
     const { listed } = this.#options.table;
@@ -150,10 +150,14 @@ export class NodeLinks implements LinkOwner {
 
   /**
    * Dials the join addresses that the routing table lacks. Called when no owner could serve a call,
-   * because the table may come from a node that is cut off from the majority.
+   * because the table may come from a node that is cut off from the majority. If the client is
+   * linked only to nodes that the table lacks, they may be the ones cut off, so it dials all.
    */
   dialUnlisted(): void {
-    for (const link of this.#byAddress.values()) if (!this.#boots.has(link.address)) link.dial();
+    const links = [...this.#byAddress.values()];
+    const { listed } = this.#options.table;
+    const dialsAll = !this.direct && !links.some((link) => link.isHealthy && listed.has(link.node));
+    for (const link of links) if (dialsAll || !this.#boots.has(link.address)) link.dial();
   }
 
   slotOf(link: NodeLink): number {

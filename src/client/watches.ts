@@ -283,7 +283,6 @@ export class Watches {
     }
     session.problem = end.message;
     const { table, links } = this.#options;
-    // All nodes without a slot count as one, which bounds the attempts at unlisted nodes.
     const tried = (session.tried = [...session.tried, links.slotOf(link)]);
     if (end.primary !== "" && end.primary !== link.node) table.learnPrimary(partition, end.primary);
     const hasOther = links.hasOther(partition, tried) || links.unlisted(tried);
