@@ -260,6 +260,7 @@ exports.layers = {
       "platform",
       "platform/node/exit-guard",
       "platform/node/collector",
+      "platform/node/file-modes",
       "platform/node/heap-limit",
       "platform/node/node-folder",
       "platform/node/require-from",

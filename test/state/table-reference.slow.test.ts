@@ -90,7 +90,14 @@ function checkReads(table: Table, rows: Rows, { key, conditions, paging }: Opera
     return;
   }
   const selected = select(rows, conditions);
-  assert.equal(table.count(conditions), selected.length);
+  try {
+    assert.equal(table.count(conditions), selected.length);
+  } catch (error) {
+    const bounds = Object.values(conditions);
+    const isMixed = bounds.some((bound) => rows.some(([each]) => differsInType(bound, each)));
+    if (isMixed && (error as { code?: string }).code === "invalid_argument") return;
+    throw error;
+  }
   const ordered = paging.descending === true ? selected.toReversed() : selected;
   assert.deepEqual(table.range({ ...conditions, ...paging }), ordered.slice(0, paging.limit));
 }
@@ -101,6 +108,13 @@ function lacksBrackets(bound: Key, rows: Rows): boolean {
     rows.length > 0 &&
     rows.every(([key]) => typeof key === "object" && typeof key[0] === typeof bound)
   );
+}
+
+/** Whether a type decides the order of two keys. A table may refuse a bound only if it has such a row. */
+function differsInType(a: Key, b: Key): boolean {
+  if (typeof a !== "object" || typeof b !== "object") return typeof a !== typeof b;
+  const at = a.findIndex((item, index) => item !== b[index]);
+  return at >= 0 && at < b.length && typeof a[at] !== typeof b[at];
 }
 
 /** Likely separators and escapes, and the places where UTF-8 and UTF-16 change length or order. */
