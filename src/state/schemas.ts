@@ -77,8 +77,8 @@ function withDefaults(stored: Value, output: Value | undefined): Value {
 interface ReadOptions {
   readonly key?: string | undefined;
   readonly isMigrating?: boolean;
-  /** Is told each value that a schema has read, and its output. */
-  readonly onRead?: (site: Site, key: string | undefined, stored: Value, output: Value) => void;
+  /** Is told each value that a schema has read, and its output. Returns what to show. */
+  readonly onRead?: (site: Site, key: string | undefined, stored: Value, output: Value) => Value;
 }
 
 /**
@@ -96,8 +96,7 @@ export function withSchemas(site: Site, plain: Value, { key, ...how }: ReadOptio
   }
   if (kind.kind !== "map") {
     const output = readWithSchema(site, plain, key, how.isMigrating === true);
-    how.onRead?.(site, key, plain, output);
-    return showValue(output);
+    return showValue(how.onRead?.(site, key, plain, output) ?? output);
   }
   const entry = { entityName, kind: innerOf(kind), path: [...path, key!] };
   return withSchemas(entry, plain, how);

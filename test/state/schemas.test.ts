@@ -307,6 +307,27 @@ test("deleting a value drops its hidden columns, although it was read", async (t
   await key.expect(movedTo("Wien"));
 });
 
+test("hidden columns follow their values when a handler swaps rows", async (t) => {
+  const Row = z.object({ name: z.string() });
+  const key = await keyWith(t, { rows: crdt.table(Row.extend({ credit: z.number() })) }, 3);
+  await key.run(({ rows }) => {
+    rows.set(1, { name: "Ann", credit: 80 });
+    rows.set(2, { name: "Bob", credit: 5 });
+  });
+  await key.deploy({ rows: crdt.table(Row) });
+  await key.run(({ rows }) => {
+    const [ann, bob] = [rows.get(1), rows.get(2)];
+    rows.set(1, bob);
+    rows.set(2, { ...ann, name: "Anna" });
+    rows.set(1, { name: `${rows.get(1).name}by` });
+  });
+  await key.deploy({ rows: crdt.table(Row.loose()) });
+  assert.deepEqual(await key.ask(({ rows }) => rows.range()), [
+    [1, { name: "Bobby", credit: 5 }],
+    [2, { name: "Anna", credit: 80 }],
+  ]);
+});
+
 test("a column that the schema renames is not kept, because it would override the new one", async (t) => {
   const renamed = (row: any) => ("prio" in row ? { ...row, priority: row.prio } : row);
   const Item = z.preprocess(renamed, z.object({ priority: z.number() }));

@@ -115,7 +115,7 @@ export class RegisterHandle implements Register<Value> {
     if (losesArguments(value, extra))
       throw tooManyArguments(label, "a register holds one value: for keys, use crdt.map()");
     const stored = storeValue(value, label);
-    this.#draft.write(this.#draft.place.written(stored));
+    this.#draft.write(this.#draft.place.written(stored, undefined, value));
     scope.copies?.noteWrite(path, value, stored);
   }
 

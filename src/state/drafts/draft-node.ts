@@ -83,8 +83,7 @@ export class Place {
     const { kind, scope } = this;
     if (kind["~schema"] === undefined || scope.schemas === "stored") return stored;
     const output = readWithSchema(this, stored, key, scope.schemas === "migrating");
-    this.#noteRead(this, key, stored, output);
-    return output;
+    return this.#noteRead(this, key, stored, output);
   }
 
   /** Returns a value that this turn has written as user code sees it, without the columns that it has kept. */
@@ -114,22 +113,23 @@ export class Place {
     return withSchemas(this, plain, { key, isMigrating: schemas === "migrating", onRead }) as T;
   }
 
-  #noteRead(site: Site, key: string | undefined, stored: Value, read: Value): void {
+  #noteRead(site: Site, key: string | undefined, stored: Value, read: Value): Value {
     const { scope } = this;
-    if (read === stored || !scope.mayWrite || scope.schemas !== "checked") return;
-    (scope.hiddenColumns ??= new HiddenColumns()).noteRead(site, key, { stored, read });
+    if (read === stored || !scope.mayWrite || scope.schemas !== "checked") return read;
+    return (scope.hiddenColumns ??= new HiddenColumns()).noteRead(site, key, { stored, read });
   }
 
   /**
-   * Returns what to store for a value that user code writes. If that has read the value here, the
+   * Returns what to store for a value that user code writes. If that has read the value, the
    * columns that the schema has hidden from it stay.
+   * @param given the code's own object, if `value` is a copy of that
    * @throws DataError `invalid_argument` if the field's schema rejects the value, or they cannot stay
    */
-  written(value: Value, key?: string): Value {
+  written(value: Value, key?: string, given = value): Value {
     const { schemas, hiddenColumns } = this.scope;
     if (schemas === "migrating") return value;
     const output = writtenWithSchema(this, value, key);
-    return hiddenColumns === undefined ? output : hiddenColumns.restore(this, key, output);
+    return hiddenColumns === undefined ? output : hiddenColumns.restore(this, key, output, given);
   }
 
   /** The name of the entity, for error messages. */

@@ -299,7 +299,7 @@ export class ValueMapHandle implements ValueMap<Value> {
     scope.checkWritable(this.#isWritable);
     this.#draft.place.checkKey(key);
     const stored = storeValue(value, `${label}.${key}`);
-    this.#draft.write(key, this.#draft.place.written(stored, key));
+    this.#draft.write(key, this.#draft.place.written(stored, key, value));
     scope.copies?.noteWrite([...path, key], value, stored);
   }
 

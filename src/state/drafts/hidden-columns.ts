@@ -1,6 +1,10 @@
 /**
  * Keeps the stored columns that a schema hides from a handler, when the handler writes back a value
  * that it has read. After a rollback, those are the columns that newer code has added.
+ *
+ * The columns follow the value, as if the schema were a loose object. For that, a value with hidden
+ * columns gets a symbol, which survives a spread. A value without one counts as an update of what the
+ * handler has read in its place.
  */
 import { sameValue } from "../../codec/same-value.ts";
 import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
@@ -18,6 +22,12 @@ interface Reading {
   readonly read: Value;
 }
 
+const origin = Symbol("origin");
+
+interface Marked {
+  readonly [origin]?: object;
+}
+
 /** The readings at one path of the state, and below it. */
 interface Readings {
   own?: Reading;
@@ -26,18 +36,22 @@ interface Readings {
 
 export class HiddenColumns {
   readonly #readings: Readings = {};
+  /** The readings of this turn, each with its field, by their marks. */
+  readonly #marked = new Map<object | undefined, Reading & { readonly field: string }>();
   /** For each value that this turn has stored with hidden columns, the value without them. */
   readonly #visible = new WeakMap<object, Value>();
 
-  /** Notes that the handler has read a site's value, or that of its entry at `key`. */
-  noteRead(site: Site, key: string | undefined, reading: Reading): void {
+  /** Notes that the handler reads a site's value, or that of its entry at `key`. Returns what it is to get. */
+  noteRead(site: Site, key: string | undefined, reading: Reading): Value {
+    if (hiddenIn(reading).next().done === true) return reading.read;
     let readings = this.#readings;
-    for (const step of pathOf(site, key)) {
-      const below = (readings.below ??= new Map<string, Readings>());
-      if (!below.has(step)) below.set(step, {});
-      readings = below.get(step)!;
-    }
+    for (const step of pathOf(site, key))
+      readings = (readings.below ??= new Map<string, Readings>()).getOrInsert(step, {});
     readings.own = reading;
+    if (!isPlainObject(reading.read)) return reading.read;
+    const mark = {};
+    this.#marked.set(mark, { ...reading, field: site.path[0]! });
+    return { ...reading.read, [origin]: mark } as Value;
   }
 
   /** Notes that the handler has removed all that is at a path. */
@@ -47,15 +61,24 @@ export class HiddenColumns {
 
   /**
    * Returns what to store for the output of a site's schema.
+   * @param given the handler's own object, from which the output stems
    * @throws DataError `invalid_argument` if hidden columns lie in an array that the handler has changed
    */
-  restore(site: Site, key: string | undefined, written: Value): Value {
-    const reading = this.#at(pathOf(site, key))?.own;
-    if (reading === undefined) return written;
-    const whole = withHidden(site.kind["~schema"]!, reading, written, (path) => {
-      throw changedArrayError(site, key, path);
-    });
-    if (whole !== written) this.#visible.set(whole as object, written);
+  restore(site: Site, key: string | undefined, written: Value, given: Value): Value {
+    const path = pathOf(site, key);
+    const source = this.#marked.get((given as Marked | null)?.[origin]);
+    const reading = source ? source.field === path[0] && source : this.#at(path)?.own;
+    const whole = !reading
+      ? written
+      : withHidden(site.kind["~schema"]!, reading, written, (inner) => {
+          throw changedArrayError(site, key, inner);
+        });
+    this.forget(path);
+    if (whole !== written)
+      this.#visible.set(
+        whole as object,
+        this.noteRead(site, key, { stored: whole, read: written }),
+      );
     return whole;
   }
 

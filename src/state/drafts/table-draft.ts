@@ -320,7 +320,7 @@ export class TableHandle implements Table<Value> {
       throw tableRefusal(this.#name, "set takes a row key and a value; write set([a, b], value)");
     const draft = this.#writable();
     const [row, stored] = [encodeRowKey(key, this.#name), storeValue(value, this.#name)];
-    draft.change(row, draft.place.written(stored, row));
+    draft.change(row, draft.place.written(stored, row, value));
     draft.place.scope.copies?.noteWrite([...draft.place.path, row], value, stored);
   }
 
