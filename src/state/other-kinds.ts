@@ -6,7 +6,8 @@ import type { Doc } from "yjs";
 import { DataError } from "../model/data-error.ts";
 import { isSharedKind } from "../model/documents.ts";
 import type { AnyKind } from "./any-kind.ts";
-import { describedKind, describedTag, fieldKey, kindOf, tagOf } from "./crdt/field-tag.ts";
+import { isPresent } from "./crdt/dict-node.ts";
+import { describedKind, describedTag, fieldKey, hasName, kindOf, tagOf } from "./crdt/field-tag.ts";
 import { kindOfRoot } from "./documents/tree.ts";
 import type { Entity } from "./entity.ts";
 import type { Path } from "./operation.ts";
@@ -35,7 +36,9 @@ export function storedOtherwise(
   if (shared === kind.kind) return undefined;
   const key =
     shared === undefined ? contents.keyNamed(name) : fieldKey(tagOf({ kind: shared }, name), name);
-  return key === undefined ? undefined : { name, kind: kindOf(tagIn(key)), path: [key] };
+  if (key === undefined || (shared === undefined && !isPresent(contents.get(key))))
+    return undefined;
+  return { name, kind: kindOf(tagIn(key)), path: [key] };
 }
 
 /** @throws DataError `handler_error` if an entity holds a field only as another kind */
@@ -44,8 +47,18 @@ export function checkKind(entity: Entity, field: FieldShape, lent?: Doc): void {
   if (stored === undefined) return;
   const advice =
     "restart with the old kind, and let migrate fill a field with a new name; " +
-    "or export the key and import it with --replace; or delete it";
+    "or export the key, correct this field, and import it with --replace; or delete it";
   throw new DataError("handler_error", undefined, `${changeOf(field, stored)}: ${advice}`);
+}
+
+/**
+ * Lists the other kinds under which an entity holds the field with this key. Code before 0.9.0 could
+ * write a field beside those.
+ */
+export function otherKeysOf({ contents }: Entity, key: string): string[] {
+  const name = key.slice(key.indexOf("/") + 1);
+  const keys = Array.from(contents.entries(false), ([field]) => field);
+  return keys.filter((field) => field !== key && hasName(field, name));
 }
 
 export function changeOf({ name, kind }: FieldShape, { path }: FieldShape): string {

@@ -56,7 +56,8 @@ export function isText(type: TypeName): boolean {
 
 /**
  * Tells from a root's first content what kind of field it is. Returns `undefined` if it is empty.
- * @param likely the answer for content that this kind can hold, since editors may write anything
+ * @param likely the answer for content that this kind can hold, since editors may write anything, and
+ *   for content that has been deleted
  */
 export function kindOfRoot(
   root: SharedType | undefined,
@@ -66,7 +67,8 @@ export function kindOfRoot(
   const hasEntries = root._map.values().some((item) => !item.deleted);
   if (hasEntries && likely === "document") return likely;
   const content = firstContentOf(root);
-  if (content === undefined) return hasEntries ? "document" : undefined;
+  const isEmptied = root._start !== null || root._map.size > 0;
+  if (content === undefined) return hasEntries ? "document" : isEmptied ? likely : undefined;
   const { ContentEmbed, ContentString, ContentType } = requireYjs();
   if (content instanceof ContentString || content instanceof ContentEmbed) return "text";
   return content instanceof ContentType && likely === "text" ? likely : "list";

@@ -17,6 +17,10 @@ export class OperationList {
     return this.#count;
   }
 
+  at(index: number): Operation {
+    return this.#items[index]!;
+  }
+
   push(operation: Operation): void {
     this.#items[this.#count] = operation;
     this.#count += 1;

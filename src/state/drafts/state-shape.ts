@@ -13,7 +13,8 @@ import { ElementsDraft } from "./elements-draft.ts";
 import { handedOut, printing } from "./field-handle.ts";
 import { fieldKey, tagOf } from "../crdt/field-tag.ts";
 import { MapDraft } from "./map-draft.ts";
-import { checkKind, storedOtherwise, type FieldShape } from "../other-kinds.ts";
+import { removalAt } from "./removal-draft.ts";
+import { checkKind, otherKeysOf, storedOtherwise, type FieldShape } from "../other-kinds.ts";
 import type { OperationList } from "./operation-list.ts";
 import { recordOf } from "../crdt/plain-node.ts";
 import type { Scope } from "./scope.ts";
@@ -108,8 +109,24 @@ export class FieldDrafts {
 
   /** Appends the turn's operations, field by field. */
   collect(operations: OperationList, sequence: number): void {
+    const start = operations.count;
     if (this.#nodes === undefined) this.#only?.collect(operations, sequence);
     else for (const node of this.#nodes) node?.collect(operations, sequence);
+    let field: string | undefined;
+    for (let at = start, end = operations.count; at < end; at++) {
+      const operation = operations.at(at);
+      if (operation.type === "remove" && operation.path[0] !== field)
+        this.#removeOtherKinds(operations, (field = operation.path[0]!));
+    }
+  }
+
+  /** A field that becomes empty would otherwise count as one that is stored as another kind. */
+  #removeOtherKinds(operations: OperationList, field: string): void {
+    const { scope } = this;
+    for (const other of otherKeysOf(scope.entity, field)) {
+      const removal = removalAt(scope, [other], scope.committed(other));
+      if (removal !== undefined) operations.push(removal);
+    }
   }
 
   #make(index: number): DraftNode {

@@ -50,6 +50,24 @@ test("no kind reads another as empty, and what is stored can still be shown", as
   }
 });
 
+test("a field that 0.8.0 has written beside its former kind may become empty", async () => {
+  await loadYjs();
+  for (const name of ["table", "text"] as const) {
+    const entity = Entity.create("f/k");
+    const [, method, ...values] = kinds[name];
+    const older = draftOf(Entity.create("f/k"), "register");
+    (older.live.field as unknown as Handle)["set"]!(5);
+    const shape = { field: kindOf(name) };
+    const newer = new Draft({ entity, shape, writer: 2, hybridTime: 1 });
+    (newer.live.field as unknown as Handle)[method]!(...values);
+    for (const commit of [newer.finish()!, older.finish()!]) entity.apply(commit);
+    const emptying = draftOf(entity, name);
+    (emptying.live.field as unknown as Handle)["delete"]!(...(name === "text" ? [0, 4] : [1]));
+    entity.apply(emptying.finish()!);
+    assert.doesNotThrow(() => draftOf(entity, name).view.field);
+  }
+});
+
 const older = defineFunction({
   state: { balance: crdt.register(0) },
   handlers: { create: (ctx) => ctx.state.balance.set(500) },
