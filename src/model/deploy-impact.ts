@@ -30,6 +30,8 @@ export type FindingType =
   | "hidden-field"
   /** The running `migrate` has yet to fill a field that stays, but it or another field is removed. */
   | "outdated"
+  /** The new code has a higher version, and new fields in place of filled ones, but no `migrate`. */
+  | "unmigrated"
   /** The keys have a higher version than the new code, which lowers it when it writes them. */
   | "lowered"
   /** The keys already have the version of a changed `migrate`. */
@@ -71,7 +73,14 @@ export interface CheckProgress {
 /** The findings with which calls or searches fail. */
 const failures: readonly FindingType[] = ["migrate-failed", "index-failed", "misfit", "other-kind"];
 /** The findings with which calls succeed, but misread or damage what is stored. */
-const damages: readonly FindingType[] = ["outdated", "repeated", "dropped", "replaced", "mistyped"];
+const damages: readonly FindingType[] = [
+  "outdated",
+  "unmigrated",
+  "repeated",
+  "dropped",
+  "replaced",
+  "mistyped",
+];
 
 /** Whether the code fails on a key, even if the running code does too. */
 export function hasFailures({ findings }: Impact): boolean {

@@ -36,6 +36,8 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
       const first = invocation.options["force"] === true ? "Roll back, and first" : "First";
       return `${name}: this code removes a field or migrate while ${some} still await the migration to version ${detail}. ${first} run ${command}. To return to earlier code, use rollback`;
     }
+    case "unmigrated":
+      return `${name}: this code replaces fields for version ${detail}, but has no migrate to convert ${keys}. First deploy the code that has it, and finish the migration`;
     case "lowered":
       return `${name}: version falls to ${detail}, below that of ${keys}. Newer code will migrate each key again that this code writes. Unless this is older code, keep version as it was`;
     case "skipped":

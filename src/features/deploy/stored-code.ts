@@ -8,6 +8,7 @@ import type { DefineFunction } from "../../definition/define-function.ts";
 import { withoutRetired } from "../../definition/function-options.ts";
 import { isStandardSchema } from "../../definition/handler.ts";
 import { defineUnguardedWebhook, exposureOf } from "../../definition/webhook.ts";
+import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { AnyKind } from "../../state/any-kind.ts";
@@ -37,6 +38,8 @@ export function forStoredCode(modules: OwnModules): OwnModules {
       defineFunction: droppingRetired(main.defineFunction),
       defineWebhook: defineUnguardedWebhook,
     },
+    // A release's `auth` is never used.
+    "latticework/node": { ...(modules["latticework/node"] as object), tokenAuth: () => noop },
   };
 }
 
@@ -87,7 +90,8 @@ function lenient(name: string, declare: Declare): Declare {
 function unchecked(name: string, declare: Declare, given: unknown[]): AnyKind | undefined {
   const [first, second] = given;
   if (!isStandardSchema(first)) {
-    if (name === "register" || name === "record") return declare(structuredClone(first));
+    if (name === "register" || name === "record")
+      return { ...declare({}), default: structuredClone(first) } as AnyKind;
     return name === "map" ? declare(first) : declare();
   }
   if (name === "table" || name === "map") return { ...declare(), "~schema": first };

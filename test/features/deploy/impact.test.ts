@@ -473,3 +473,9 @@ test("a deploy is refused if some keys stay out of reach", async (t) => {
   );
   await stage.end();
 });
+
+test("the cleanup after a migration is refused where the migration has never run", async () => {
+  const stage = await start();
+  const item = defineFunction({ version: 2, state: { price: crdt.register(0) } });
+  assert.equal((await refused(stage.deploy({ item })))["item unmigrated 2"], 30);
+});

@@ -115,12 +115,14 @@ function noteStored(
   next: RegisteredFunction | undefined,
   findings: Findings,
 ): void {
-  const { isRemoved, loweredVersion = Infinity, isMigrateChanged } = plan;
+  const { isRemoved, loweredVersion = Infinity, skippedVersion = 0, isMigrateChanged } = plan;
   const note = (type: FindingType, detail: string | number): void =>
     findings.note({ type, detail: String(detail) });
   if (isRemoved) note("hidden-function", "");
-  for (const field of hiddenFieldsOf(entity, plan)) note("hidden-field", field);
+  const hidden = hiddenFieldsOf(entity, plan);
+  for (const field of hidden) note("hidden-field", field);
   const version = versionOf(entity);
+  if (version < skippedVersion && hidden.length > 0) note("unmigrated", skippedVersion);
   if (version > loweredVersion) note("lowered", loweredVersion);
   if (isMigrateChanged === true && version >= next!.code.version) note("skipped", version);
 }

@@ -15,6 +15,8 @@ export interface Plan {
   readonly inRecords?: readonly RecordField[];
   /** The version that keys should have reached before this deploy. */
   readonly dueVersion?: number | undefined;
+  /** The version for which the new code replaces fields, although it has no `migrate`. */
+  readonly skippedVersion?: number | undefined;
   /** The new version, if it is below the running one. */
   readonly loweredVersion?: number | undefined;
   /** The new `ttlMs`, if the running code has none. */
@@ -64,6 +66,7 @@ export function deployPlans(before: Definitions, after: Definitions, id: string)
     return {
       ...removals,
       dueVersion,
+      skippedVersion: skipsMigration(old, next, removals) ? next.code.version : undefined,
       loweredVersion: goesBack(old, next) ? next.code.version : undefined,
       bundleId: isTried ? id : undefined,
       isAhead: true,
@@ -81,6 +84,16 @@ function dueVersionOf(
 ): number | undefined {
   const isCleanup = removedFields.length > 0 || !next.code.migrates;
   return isCleanup && old?.code.migrates === true ? old.code.version : undefined;
+}
+
+/** Whether `next` looks like the cleanup after a migration that this cluster has never run. */
+function skipsMigration(
+  old: RegisteredFunction | undefined,
+  next: RegisteredFunction,
+  { removedFields }: Plan,
+): boolean {
+  const isNewer = next.code.version > (old?.code.version ?? Infinity);
+  return isNewer && !next.code.migrates && removedFields.length > 0 && addsField(old, next);
 }
 
 function hasCodeToTry({ shape, definition: { migrate, index = {} } }: RegisteredFunction): boolean {
