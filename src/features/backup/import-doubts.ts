@@ -19,6 +19,7 @@ import { contradiction, valueTypeOf } from "../../state/initial-types.ts";
 import { innerOf } from "../../state/schemas.ts";
 import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
 import { trialWriter, tryMigration } from "../migration/migration.ts";
+import { computeValues, indexNamesOf } from "../search/indexed-values.ts";
 import { checkSchemas, type Given } from "./import-schemas.ts";
 import { bytesOf } from "./imported-rows.ts";
 import { oneCommitBytesMax } from "./load-rows.ts";
@@ -63,8 +64,12 @@ export async function examine(
     return { doubts: [...typeDoubts(definition, given, mayBeNull), ...doubts], warnings };
   };
   const found = await examineValues({ fields: state.fields, tables });
-  const migrated = found.doubts.length > 0 && migratedOf(definition, entry.key, state, tables);
-  return migrated ? examineValues(migrated) : found;
+  const trial = trialOf(definition, entry.key, state, tables);
+  const all =
+    found.doubts.length > 0 && trial.migrated ? await examineValues(trial.migrated()) : found;
+  if (trial.doubt === undefined) return all;
+  if (changedAt === 0) return { ...all, doubts: [trial.doubt, ...all.doubts] };
+  return { ...all, warnings: [...all.warnings, trial.doubt.problem] };
 }
 
 /**
@@ -101,10 +106,14 @@ function unknownVersion(
       problem: `no version is given, so ${name} cannot tell whether to migrate this state`,
       advice: `add --from-version ${name}=${code.version} or "version":${code.version} if it fits the running code, or else its older version`,
     };
-  if (version === undefined || version <= code.version) return undefined;
+  if (version === undefined || version === code.version) return undefined;
+  const problem = `this state is of version ${version}, but ${name} runs version ${code.version}`;
+  if (version > code.version) return { problem, advice: "deploy the newer code first" };
+  // Without a `migrate`, keys keep their old version, and so do their exports.
+  if (code.migrates || isExported) return undefined;
   return {
-    problem: `this state is of version ${version}, but ${name} runs version ${code.version}`,
-    advice: "deploy the newer code first",
+    problem: `${problem} and has no migrate`,
+    advice: `deploy code that has one, or convert the state and give it version ${code.version}`,
   };
 }
 
@@ -132,7 +141,10 @@ function typedIn(kind: AnyKind, given: Value, label: string): Typed[] {
   if (kind.kind === "record")
     checkKnownNames(label, "field", Object.keys(given!), Object.keys(initialFields(kind)));
   if (kind["~schema"] !== undefined) return [];
-  if (kind.kind === "record") return withProperties([label, given, initialFields(kind)]);
+  if (kind.kind === "record") {
+    const initial = initialFields(kind);
+    return withProperties([label, { ...initial, ...(given as RecordFields) }, initial]);
+  }
   if (kind.kind !== "register") return [];
   return withProperties([label, given, storedInRegister(kind, undefined)]);
 }
@@ -140,35 +152,50 @@ function typedIn(kind: AnyKind, given: Value, label: string): Typed[] {
 function withProperties(typed: Typed): Typed[] {
   const [label, given, initial] = typed;
   if (!isPlainObject(given) || !isPlainObject(initial)) return [typed];
-  return Object.keys(initial)
-    .filter((name) => Object.hasOwn(given, name))
-    .flatMap((name) =>
-      withProperties([`${label}.${name}`, given[name] as Value, initial[name] as Value]),
-    );
+  return Object.keys(initial).flatMap((name) =>
+    withProperties([`${label}.${name}`, given[name] as Value, initial[name] as Value]),
+  );
 }
 
-/** What `migrate` would make of an older state, or `undefined` if it would not run, or would fail. */
-function migratedOf(
+interface Trial {
+  /** What `migrate` makes of an older state, if it runs and does not fail. */
+  readonly migrated?: () => Given;
+  /** Why searches would fail on the key. */
+  readonly doubt?: Doubt;
+}
+
+/** Tries `migrate` and the index on a state. */
+function trialOf(
   definition: RegisteredFunction,
   key: string,
   state: WholeState,
   tables: Given["tables"],
-): Given | undefined {
+): Trial {
   const { name, shape, code } = definition;
-  if (!code.migrates) return undefined;
+  const isIndexed = indexNamesOf(definition).length > 0;
+  if (!code.migrates && !isIndexed) return {};
   // A migration cannot rewrite more rows than fit into a commit, so large tables stay as they are.
   const isSmall = bytesOf(tables) <= oneCommitBytesMax;
+  const doubted = (what: string): Trial => {
+    const problem = `${what} fails for this state, and so would the searches that it could match`;
+    return isSmall ? { doubt: { problem, advice: "correct the state, or the code" } } : {};
+  };
   const fields = { ...state.fields };
   for (const { field, rows } of isSmall ? tables : []) fields[field] = Object.fromEntries(rows());
+  const entity = Entity.create(entityName(name, key));
+  const draft = new Draft({ entity, shape, writer: trialWriter, hybridTime: 1 });
+  draft.adopt({ fields, changedAt: 0 }, { before: 0, isDryRun: false });
+  entity.apply(draft.finish()!);
+  let result: Entity | undefined;
   try {
-    const entity = Entity.create(entityName(name, key));
-    const draft = new Draft({ entity, shape, writer: trialWriter, hybridTime: 1 });
-    draft.adopt({ fields, changedAt: 0 }, { before: 0, isDryRun: false });
-    entity.apply(draft.finish()!);
-    const { migrated } = tryMigration(entity, definition) ?? {};
-    const whole = migrated && wholeStateOf(migrated, stateShape(shape).fields);
-    return whole && { fields: whole.fields, tables: isSmall ? [] : tables };
+    result = tryMigration(entity, definition)?.migrated;
   } catch {
-    return undefined;
+    return doubted("migrate");
   }
+  const migrated = (): Given => ({
+    fields: wholeStateOf(result!, stateShape(shape).fields).fields,
+    tables: isSmall ? [] : tables,
+  });
+  const fails = isIndexed && computeValues(result ?? entity, definition).reason === "index";
+  return { ...(result && { migrated }), ...(fails && doubted("the index")) };
 }

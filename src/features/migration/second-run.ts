@@ -65,7 +65,7 @@ export function refuseRepetition(
     "invalid_argument",
     undefined,
     `older code has written this key since it had the newer version, and migrate would change ${fields} a second time: ` +
-      "let it skip the values that it has converted, or import the key with its right version",
+      "export the key, convert what that code has written, and import it with the newer version",
   );
 }
 

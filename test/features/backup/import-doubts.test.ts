@@ -28,9 +28,14 @@ const converting = defineFunction({
   state: { balance: crdt.register(0), limit: crdt.register(0) },
   migrate: ({ balance }) => balance.set(Number(balance.value as unknown)),
 });
+const cleaned = defineFunction({
+  version: 2,
+  state: { name: crdt.register("") },
+  index: { initial: ({ name }) => name.value[0]!.toUpperCase() },
+});
 
 async function started() {
-  const functions = { account, converting };
+  const functions = { account, converting, cleaned };
   const cluster = await SimulatedCluster.create({ functions, seed: 1, partitionCount: 1 });
   const { time } = cluster;
   const life = cluster.start("a", { join: [] });
@@ -50,6 +55,10 @@ test("a value of another type, or one that a schema would replace, is rejected",
     [{ state: { balance: "100" } }, /state\.balance is a string, but starts as a number: .*schema/],
     [{ state: { balance: null } }, /state\.balance is null/],
     [{ state: { limits: { card: { daily: "5" } } } }, /state\.limits\.\*\.daily is a string/],
+    [{ state: { limits: { card: { dayly: 5 } } } }, /state\.limits\.\*\.daily is missing/],
+    [{ function: "cleaned", version: 1, state: { name: "a" } }, /version 2 and has no migrate/],
+    [{ function: "cleaned", state: { name: "" } }, /the index fails for this state/],
+    [{ function: "converting", version: 1, state: { balance: "x" } }, /migrate fails for this/],
     [{ state: { profile: { zip: 2134 } } }, /state\.profile\.zip is a number/],
     [{ state: { profile: { zpi: "02134" } } }, /unknown field 'zpi' \(did you mean 'zip'/],
     [{ state: { user: { plan: "Pro" } } }, /would read state\.user\.plan as another value/],
