@@ -5,6 +5,9 @@
 import { hash53 } from "../../codec/hash53.ts";
 import { LatticeError } from "../../model/error.ts";
 import { shown } from "../../model/shown.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { Siv } from "../../platform/node/siv.ts";
+import type { Platform } from "../../platform/platform.ts";
 import type { Feed } from "../../state/envelope/feed.ts";
 
 export interface Cursor {
@@ -40,6 +43,35 @@ export function parseCursor(cursor: unknown): Cursor | undefined {
 /** Whether a cursor was handed out for an event that the feed still has. */
 export function isProven(feed: Feed, { number, proof }: Cursor): boolean {
   return proof !== "" && proof === proofOf(feed, number);
+}
+
+/**
+ * Proves the cursors that stand before a feed's first event, where no event can. Only the node that has
+ * handed one out knows it again.
+ */
+export class StartProofs {
+  readonly #ids: Platform["ids"];
+  #cipher: Siv | undefined;
+
+  constructor(ids: Platform["ids"]) {
+    this.#ids = ids;
+  }
+
+  /** Adds a proof to a cursor that has none. */
+  added(name: EntityName, cursor: string): string {
+    const { number, proof } = parseCursor(cursor)!;
+    return proof === "" ? `${cursor}.${this.#proofOf(name, number)}` : cursor;
+  }
+
+  holds(name: EntityName, { number, proof }: Cursor): boolean {
+    return proof === this.#proofOf(name, number);
+  }
+
+  #proofOf(name: EntityName, number: number): string {
+    this.#cipher ??= new Siv(this.#ids.unique() + this.#ids.unique());
+    const sealed = this.#cipher.encrypt(Buffer.from(`${number} ${name}`));
+    return Buffer.from(sealed).readUIntBE(0, 6).toString(36);
+  }
 }
 
 /** A hash of the event's number and of the random ids in its trace, which readers are not shown. */

@@ -4,7 +4,7 @@
  */
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { isProven, type Cursor } from "./cursor.ts";
+import { isProven, type Cursor, type StartProofs } from "./cursor.ts";
 import { relayFunction } from "./messages.ts";
 
 /** Notes in the feed that a turn deletes its key, or replaces an expired one. It runs just before the commit. */
@@ -22,7 +22,11 @@ export function noteDeletion(turn: Turn): void {
  * Returns the number of the first event that a reader may see. One that was reading before a deletion
  * may finish, if its cursor proves that.
  */
-export function firstReadable({ draft, operation }: Turn, cursor: Cursor | undefined): number {
+export function firstReadable(
+  { draft, operation }: Turn,
+  cursor: Cursor | undefined,
+  starts?: StartProofs,
+): number {
   const { entity, feed, hybridTime } = draft!;
   // `onExpire` and `onEnd` still see an expired key as it was.
   const hasExpired = operation.isQuery
@@ -30,7 +34,9 @@ export function firstReadable({ draft, operation }: Turn, cursor: Cursor | undef
     : draft!.hasExpired;
   const first = hasExpired ? feed.next : feed.firstSince(feed.deletedAt + 1);
   if (cursor === undefined || first === feed.first) return first;
-  // A reader that came before the first event has no proof. It is believed while nobody has the key.
+  // A reader that came before the first event may also be a former owner, so it must not find a new one's key.
   const isVacant = (hasExpired || entity.dead) && first === feed.next;
-  return isProven(feed, cursor) || (isVacant && cursor.number < feed.first) ? feed.first : first;
+  const cameFirst =
+    isVacant && cursor.number < feed.first && starts?.holds(entity.name, cursor) === true;
+  return cameFirst || isProven(feed, cursor) ? feed.first : first;
 }

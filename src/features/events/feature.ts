@@ -13,6 +13,7 @@ import { FeedDriver } from "./feed-driver.ts";
 import { eventOperations, unwrapEvent } from "./operations.ts";
 import { pump } from "./pump.ts";
 import { earliestTrimAt } from "./retention.ts";
+import { StartProofs } from "./cursor.ts";
 import type { EventServices, KeepRule, OutputReader } from "./services.ts";
 
 interface EventHooks extends Hooks {
@@ -26,7 +27,11 @@ interface EventHooks extends Hooks {
 
 export const eventsFeature = (runtime: Runtime) => {
   const filling = new LedKeys<readonly FillingRoom[]>();
-  const services: EventServices = { ...runtime, keepRules: [] };
+  const services: EventServices = {
+    ...runtime,
+    keepRules: [],
+    starts: new StartProofs(runtime.platform.ids),
+  };
   const driver = new FeedDriver(runtime, services);
   const counts = new EventCounts(runtime);
   const context = eventMembers(services);

@@ -29,16 +29,22 @@ const gapStateBytesMax = 512 * 1024;
  * @throws LatticeError `invalid_argument`; `unavailable` for a moment after a merge
  */
 export function readEvents(turn: Turn, after: unknown, services: EventServices): EventPage {
-  const { values } = services;
+  const page = pageAfter(turn, after, services);
+  if (page.events.length > 0) return page;
+  return { ...page, to: services.starts.added(turn.request.address.name, page.to) };
+}
+
+function pageAfter(turn: Turn, after: unknown, services: EventServices): EventPage {
+  const { values, starts } = services;
   const { feed, hybridTime } = turn.draft!;
   const { name, settings } = turn.operation.function;
   if (eventNamesOf(turn.operation.function).length === 0)
     throw new LatticeError("invalid_argument", `${name} declares no events`);
-  if (isRecord(after)) return services.readTaskOutput!(turn, after);
+  if (isRecord(after)) return services.readTaskOutput!(turn, after, starts);
   // Older events stay in the feed for a while, or for as long as a follower needs them.
   const kept = feed.firstSince(hybridTime - (settings.eventsKeptMs ?? Infinity) * hybridTicksPerMs);
   const position = parseCursor(after);
-  const first = Math.max(kept, firstReadable(turn, position));
+  const first = Math.max(kept, firstReadable(turn, position, starts));
   if (position === undefined)
     return pageOf(feed, after === "now" ? Math.max(first, feed.next - 1) : first, values);
   const { number, stamp } = position;

@@ -46,7 +46,7 @@ export const tasksFeature = (runtime: Runtime) => {
   const index = new TaskIndex(runtime, driver, takeover);
   const events = runtime.use(eventsFeature);
   events.addKeepRule(keepOutput);
-  events.setOutputReader((turn, options) => readOutput(runtime, turn, options));
+  events.setOutputReader((...read) => readOutput(runtime, ...read));
   return {
     index,
     context: { ...taskMembers(runtime, firstClaims.noteStart), taskOutput: outputMember(runtime) },

@@ -15,7 +15,7 @@ import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Feed } from "../../state/envelope/feed.ts";
-import { parseCursor, type Cursor } from "../events/cursor.ts";
+import { parseCursor, type Cursor, type StartProofs } from "../events/cursor.ts";
 import { firstReadable } from "../events/deletion.ts";
 import { pageOf } from "../events/read.ts";
 import { checkName, StoredTask, taskRecordsOf } from "./stored-task.ts";
@@ -43,7 +43,12 @@ export function outputMember(runtime: Runtime): ContextMember {
  * Returns one page of a task's events.
  * @throws LatticeError `invalid_argument`
  */
-export function readOutput(runtime: Runtime, turn: Turn, options: EventsOptions): EventPage {
+export function readOutput(
+  runtime: Runtime,
+  turn: Turn,
+  options: EventsOptions,
+  starts?: StartProofs,
+): EventPage {
   const { values, expiryNow } = runtime;
   const { task: id, after } = options;
   checkName(id, "the id of a task");
@@ -55,7 +60,7 @@ export function readOutput(runtime: Runtime, turn: Turn, options: EventsOptions)
   // An id can be used again before its `onEnd` has run. Readers then mean the new task.
   const task = turn.operation.isQuery ? tasks.at(-1) : tasks[0];
   const cursor = parseCursor(after);
-  const first = firstReadable(turn, cursor);
+  const first = firstReadable(turn, cursor, starts);
   const { next, hasGap } = positionAfter(feed, first, after === "now" ? after : cursor, () =>
     task ? beginningOf(feed, id, task.get("output") ?? Infinity) : lastBeginningOf(feed, first, id),
   );

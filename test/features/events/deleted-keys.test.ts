@@ -80,14 +80,22 @@ test("a reader with a cursor can finish, but not one that guesses a cursor", asy
   const { plans, read, after } = await annsRoom(t);
   const guessed = after.split(".", 2).join(".");
   await plans.remove();
-  assert.deepEqual((await read({ after: guessed })).texts, ["gap"]);
-  // This is the cursor of a reader that came before the first event.
-  assert.deepEqual((await read({ after: "0.0" })).texts, ["one", "secret", "closed"]);
+  for (const forged of ["0.0", "0.0.1", guessed])
+    assert.deepEqual((await read({ after: forged })).texts, ["gap"]);
   await plans.create("bob");
   await plans.say("hello");
   assert.deepEqual((await read({ after })).texts, ["secret", "closed", "hello"]);
   for (const forged of ["0.0", guessed, `${guessed}.1`])
     assert.deepEqual((await read({ after: forged })).texts, ["gap"]);
+});
+
+test("a reader that came before the first event gets it, although the key is deleted with it", async (t) => {
+  const { cluster } = await annsRoom(t);
+  const short = cluster.client.get("room", "short");
+  const first = short.events()[Symbol.asyncIterator]().next();
+  await cluster.advance(1_000);
+  await short.remove();
+  assert.equal((await first).value.data, "closed");
 });
 
 test("the events of a handler that deletes its key and writes it anew are the new key's", async (t) => {
