@@ -9,6 +9,7 @@ import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Draft } from "../../state/draft.ts";
 import type { Listeners } from "./listeners.ts";
 
 /** The maximum encoded size of one broadcast. */
@@ -25,7 +26,12 @@ export function broadcastMember(values: ValueCodec, listeners: Listeners): Conte
     const known = unsent.get(turn);
     if (known !== undefined) return known;
     const broadcasts: Uint8Array[] = [];
-    turn.addAfterCommit(() => listeners.send(turn.request.address.name, broadcasts));
+    const { name } = turn.request.address;
+    const draft = turn.draft!;
+    turn.addAfterCommit(() => {
+      if (!isFarewell(turn, draft)) listeners.judge(name);
+      listeners.send(name, broadcasts);
+    });
     unsent.set(turn, broadcasts);
     return broadcasts;
   }
@@ -43,6 +49,11 @@ export function broadcastMember(values: ValueCodec, listeners: Listeners): Conte
       // A copy: the encoded bytes are a view into a larger buffer.
       broadcasts.push(bytes.slice());
     };
+}
+
+/** Whether a turn deletes a key that has a rule. Its listeners are then judged by the state before the commit. */
+export function isFarewell({ operation }: Turn, { isDeleted, isRecreated }: Draft): boolean {
+  return isDeleted && !isRecreated && typeof operation.function.definition.mayListen === "function";
 }
 
 function tooMany({ label }: Turn): LatticeError {

@@ -121,11 +121,15 @@ export class Listeners {
   /** Sends encoded broadcasts to the listeners of a key that this node serves. */
   send(name: EntityName, broadcasts: readonly Uint8Array[]): void {
     const audience = this.#served.get(name);
-    if (audience === undefined) return;
-    // The state or the code may have changed since the listeners came.
+    if (audience !== undefined) for (const value of broadcasts) this.#sendAll(audience, value);
+  }
+
+  /** Dismisses the listeners whom a key no longer admits. Its state or its code may have changed since they came. */
+  judge(name: EntityName): void {
+    const audience = this.#served.get(name);
     let judge: Judge | undefined;
-    this.#dismiss(audience, (id) => (judge ??= judgeOf(this.#runtime, audience.address))(id));
-    for (const value of broadcasts) this.#sendAll(audience, value);
+    if (audience !== undefined)
+      this.#dismiss(audience, (id) => (judge ??= judgeOf(this.#runtime, audience.address))(id));
   }
 
   #dismiss({ listeners, address }: Audience, judge: Judge): void {

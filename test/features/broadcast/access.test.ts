@@ -21,6 +21,11 @@ const functions = {
     handlers: {
       ...handlers,
       add: (ctx, member: string) => ctx.state.members.add(member),
+      close(ctx) {
+        ctx.broadcast("closed");
+        ctx.delete();
+      },
+      expel: (ctx, member: string) => ctx.state.members.delete(member),
       remove(ctx, member: string) {
         ctx.state.members.delete(member);
         ctx.broadcast(`${member} is out`);
@@ -92,4 +97,17 @@ test("mayListen is a rule, and needs state", () => {
     /mayListen must be/,
   );
   refuses(() => defineFunction({ mayListen: true } as never), "invalid_argument", /is about state/);
+});
+
+test("a handler that deletes its key is heard by those who were members until then", async () => {
+  const room = cluster.client.get("room", "closing");
+  const heard = [];
+  for (const auth of ["ann", "bob"]) {
+    await room.add(auth);
+    heard.push(await listen((await cluster.connect({ auth })).get("room", "closing").broadcasts()));
+  }
+  await room.expel("bob");
+  await room.close();
+  await cluster.advance(100);
+  assert.deepEqual(heard, [["closed"], ["its rule mayListen does not admit you"]]);
 });
