@@ -64,6 +64,9 @@ export const patienceMs = 5_000;
 /** Marks the tokens of nodes, which are never passed to the application's `auth` function. */
 const nodeTokenPrefix = "latticework-peer.";
 
+/** The refusal of credentials for which `auth` has thrown an error of an unknown kind. */
+export class AuthFailure extends LatticeError {}
+
 export class Access {
   readonly #authenticate: Authenticate | undefined;
   readonly #platform: Pick<Platform, "clock" | "logger" | "timers">;
@@ -117,7 +120,7 @@ export class Access {
       if (error instanceof LatticeError && error.code === "unauthenticated") throw error;
       if (isPassing(error)) throw this.#tryAgain(error);
       this.#platform.logger.error("the function `auth` failed", { error });
-      throw new LatticeError(
+      throw new AuthFailure(
         "unauthenticated",
         "authentication failed: the node's `auth` function failed, and its log says why",
       );

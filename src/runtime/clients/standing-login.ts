@@ -10,9 +10,11 @@ import {
   type Principal,
 } from "../../model/principal.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
-import { isBuiltIn, type Access, type Credentials } from "./access.ts";
+import { AuthFailure, isBuiltIn, type Access, type Credentials } from "./access.ts";
 
 const checkEveryMs = 60_000;
+const secondTryMs = 1_000;
+const secondTriesMax = 4;
 
 export interface StandingLoginOptions {
   readonly access: Access;
@@ -35,6 +37,7 @@ export class StandingLogin {
   #principal: Principal;
   /** Whether `auth` makes up a new id each time that it sees these credentials. */
   #isGuest = false;
+  #hasThrown = false;
   #timer: Timer | undefined;
   #isOver = false;
 
@@ -44,11 +47,22 @@ export class StandingLogin {
     this.#principal = principal;
     if (principal.expiresAt !== undefined || isBuiltIn(principal)) return;
     this.#principal = snapshotOf(principal);
-    // Only now can a guest be told from a user, whom `auth` may treat as a guest after a sign-out.
-    void this.#ask().then((again) => {
-      this.#isGuest = !(again instanceof LatticeError) && again.id !== principal.id;
-      this.#checkLater();
-    });
+    void this.#recognize(secondTriesMax);
+  }
+
+  /** Only right after the login can a guest be told from a user, whom `auth` may treat as a guest after a sign-out. */
+  async #recognize(triesLeft: number): Promise<void> {
+    const again = await this.#ask();
+    if (this.#isOver) return;
+    if (again instanceof LatticeError && triesLeft > 1 && !isRefusal(again)) {
+      this.#timer = this.#options.timers.after(
+        secondTryMs,
+        () => void this.#recognize(triesLeft - 1),
+      );
+      return;
+    }
+    this.#isGuest = !(again instanceof LatticeError) && again.id !== this.#principal.id;
+    this.#checkLater();
   }
 
   stop(): void {
@@ -64,9 +78,20 @@ export class StandingLogin {
   async #check(): Promise<void> {
     const answer = await this.#ask();
     if (this.#isOver) return;
-    const error = answer instanceof LatticeError ? finalOf(answer) : this.#take(answer);
+    const error = answer instanceof LatticeError ? this.#finalOf(answer) : this.#take(answer);
+    this.#hasThrown = answer instanceof AuthFailure;
     if (error === undefined) this.#checkLater();
     else this.#options.ended(error);
+  }
+
+  /**
+   * Returns a refusal, but not a temporary failure, which says nothing about the credentials. What `auth`
+   * throws may be either, so that counts when it happens twice in a row.
+   */
+  #finalOf(error: LatticeError): LatticeError | undefined {
+    return isRefusal(error) || (error instanceof AuthFailure && this.#hasThrown)
+      ? error
+      : undefined;
   }
 
   /** Goes on with a principal that `auth` has returned, or returns why the login cannot. */
@@ -92,16 +117,16 @@ function snapshotOf(principal: Principal): Principal {
   return JSON.parse(JSON.stringify(plainPrincipal(principal))) as Principal;
 }
 
-/** Returns a refusal, but not a temporary failure, which says nothing about the credentials. */
-function finalOf(error: LatticeError): LatticeError | undefined {
-  return error.code === "unauthenticated" ? error : undefined;
+function isRefusal(error: LatticeError): boolean {
+  return error.code === "unauthenticated" && !(error instanceof AuthFailure);
 }
 
-/** Whether a new guest gets the grants of the first one, apart from its own id in them. */
+/** Whether a new guest may do what the first one may. Each may have keys of its own. */
 function isLikeGuest(first: Principal, next: Principal): boolean {
-  const grants = JSON.stringify(plainPrincipal(next).grants);
-  const texts = [grants, grants.replaceAll(next.id, () => first.id)];
-  return texts.includes(JSON.stringify(first.grants));
+  const [before, now] = [first, next].map(({ grants }) =>
+    JSON.stringify(grants.map(({ may, functions, keys }) => [may, functions, keys === undefined])),
+  );
+  return before === now;
 }
 
 function changed(why: string): LatticeError {

@@ -196,3 +196,24 @@ test("so does the socket of a y-websocket editor", async () => {
   await cluster.time.sleep(minuteMs);
   assert.deepEqual(codes, [closeCodes.tryLater]);
 });
+
+test("an error of an unknown kind ends a connection only when the next check meets one too", async (t) => {
+  let isDown = false;
+  const auth = () => (isDown ? assert.fail("too many clients") : userNamed("ann"));
+  const { cluster, tab } = await stage(t, auth, "cookie");
+  isDown = true;
+  await cluster.advance(minuteMs);
+  assert.equal(await tab.caller(), "ann");
+  await cluster.advance(minuteMs);
+  await assert.rejects(tab.caller(), { code: "unauthenticated" });
+});
+
+test("a guest with keys of its own keeps its id, even if the second call of auth fails at first", async (t) => {
+  let count = 0;
+  const { cluster, client } = await stage(t, () => {
+    if (++count === 2) throw new LatticeError("unavailable", "the database is away");
+    return { id: `guest:${count}`, grants: [{ may: "query", keys: `${count}/` }] };
+  });
+  await cluster.advance(3 * minuteMs);
+  assert.equal(await client.get("mailbox", "1/cart").caller(), "guest:1");
+});
