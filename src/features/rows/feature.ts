@@ -4,18 +4,29 @@ import { checkStateReader } from "../../runtime/clients/state-access.ts";
 import type { TurnContext } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { searchFeature } from "../search/feature.ts";
 import { readRows, tableNamesOf } from "./read-rows.ts";
 import { TurnCursors } from "./turn-cursors.ts";
+
+function hasTables(registered: RegisteredFunction): boolean {
+  return tableNamesOf(registered).length > 0;
+}
 
 export function rowsFeature(runtime: Runtime): Hooks {
   const { registry } = runtime;
   const { keyRing } = runtime.use(searchFeature);
   return {
     ifUsed: {
-      by: (registered) => tableNamesOf(registered).length > 0,
-      beforeHandler: (turn, _entity, host = turn) =>
-        turn.draft!.encryptCursors(new TurnCursors(runtime, keyRing, host)),
+      by: hasTables,
+      beforeHandler: (turn, _entity, host = turn) => {
+        keyRing.prepare();
+        turn.draft!.encryptCursors(new TurnCursors(runtime, keyRing, host));
+      },
+    },
+    onNode: ({ type }) => {
+      if (type === "started" && registry.names.some((name) => hasTables(registry.find(name))))
+        keyRing.fetch();
     },
     operations: {
       [rowsOperation]: {

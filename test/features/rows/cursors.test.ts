@@ -151,3 +151,21 @@ test("a page of large rows ends early", async () => {
   const { items, cursor = "" } = await table.page({});
   assert.deepEqual([items.length, (await table.page({ cursor })).items.length], [2, 1]);
 });
+
+test("a handler that is the first to page after a start runs once", async () => {
+  let runCount = 0;
+  const list = defineFunction({
+    state: { rows: crdt.table<number>() },
+    handlers: {
+      fill: ({ state }) => [1, 2].forEach((key) => state.rows.set(key, 0)),
+      mail: ({ state }) => ((runCount += 1), state.rows.page({ limit: 1 })),
+    },
+  });
+  await using cluster = await createTestCluster({ functions: { list }, nodes: 1, dataDir: true });
+  await cluster.client.get("list", "a").fill();
+  await cluster.settled();
+  await cluster.leave("node-1");
+  await cluster.restart("node-1");
+  await cluster.client.get("list", "a").mail();
+  assert.equal(runCount, 1);
+});
