@@ -104,7 +104,11 @@ function changesOf(schema: Schema, tables: readonly Sample[]): NameChange[] {
     }
     const strangers = strangersLike(model);
     const former = formerNamesOf(model, schema).find((one) => strangers.includes(one));
-    if (former !== undefined) return stored(under(former));
+    if (former !== undefined) {
+      // Two sets of users may share a table, whose name then suggests those of the other set.
+      const isOthers = otherUsers.includes(former.replace(model.key, user.key));
+      return stored(under(former), !isOthers || fieldsOf(user) === undefined);
+    }
     if (!hasOtherUsers) {
       const isOwn = (other: string) => other === model.key || coreKeys.includes(model.key);
       return strangers

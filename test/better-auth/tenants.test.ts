@@ -21,6 +21,7 @@ async function openService(t: TestContext) {
     const addUser = (name = "ann") => add("user", { name, email: `${name}@a` });
     const expiresAt = new Date(cluster.time.wallNow + hourMs);
     return {
+      add,
       addUser,
       mailLink: () => add("verification", { identifier: "a", value: "b", expiresAt }),
       async signUp(name?: string) {
@@ -101,4 +102,13 @@ test("a rival's first sign-up, of which a look sees only the account, is no rena
   const options = Object.fromEntries(keys.map((key) => [key, { modelName: `south_${key}` }]));
   const data = { name: "bob", email: "bob@a" };
   assert.ok(await latticeworkAdapter({ get })(options).create({ model: "user", data }));
+});
+
+test("a set of users that shares a table may have an empty one of its own", async (t) => {
+  const { cluster, siteOf } = await openService(t);
+  const [usual, staff] = [siteOf("*"), siteOf("*", { user: "staff", session: "staffSession" })];
+  const session = { token: "t", expiresAt: new Date(cluster.time.wallNow + hourMs) };
+  await usual.add("session", { ...session, userId: (await usual.addUser()).id });
+  await storeUnchecked(cluster, "staff", { id: "a", email: "boss@a", emailVerified: true });
+  await assert.doesNotReject(staff.add("session", { ...session, userId: "a" }));
 });
