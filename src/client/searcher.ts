@@ -233,7 +233,7 @@ function checkDefined(type: string, where: unknown, options: { readonly prefix?:
     throw invalid(type, `${name} is undefined: to match every key, give no such condition`);
   };
   if ("prefix" in options && options.prefix === undefined) refuse("prefix");
-  if (where === undefined) refuse("where");
+  if (where === undefined) throw invalid(type, "where is undefined: to match every key, pass {}");
   for (const [name, wanted] of isRecord(where) ? Object.entries(where) : []) {
     if (wanted === undefined) refuse(name);
     if (!isRecord(wanted)) continue;

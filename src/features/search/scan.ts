@@ -22,7 +22,7 @@ import { OpenMatches } from "./open-matches.ts";
 import { answerTo, pageLimit } from "./query/answer.ts";
 import { shareOf } from "./query/page.ts";
 import type { FindQuery, Query, TotalQuery } from "./query/query.ts";
-import { heldType, type BoundType } from "./query/value-types.ts";
+import { otherBoundType } from "./query/value-types.ts";
 import { positionsOf } from "./sessions.ts";
 
 /** How long a search waits here for a build or a transaction, at most and as a share of its timeout. */
@@ -30,8 +30,8 @@ const wait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
 
 export interface Scanned extends Reading {
   readonly version: number;
-  /** For each of the search's conditions that is a range, the `heldType` of the node's index. */
-  readonly types: readonly (BoundType | null)[];
+  /** For each of the search's conditions, whether it is a range, and the index holds the other type too. */
+  readonly mayBeMistyped: readonly boolean[];
   /** Whether some partitions are `left` because of a transaction that has not ended. */
   readonly isUndecided?: boolean;
   /** In a session, the positions of the partitions that were read. */
@@ -94,7 +94,7 @@ export class Scanner {
       const { version } = registry.find(functionName).settings;
       return {
         version,
-        types: [],
+        mayBeMistyped: [],
         part: answerTo(query).result(),
         left: partitions,
         isBuilding: true,
@@ -182,16 +182,17 @@ export class Scanner {
     if (query.type === "keys")
       return {
         version,
-        types: [],
+        mayBeMistyped: [],
         ...(yield* this.#lists.read(functionName, query, partitions)),
       };
     const index = this.#indexFor(functionName, query);
     const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);
     const { columns } = index.rows.table.led;
-    const types = query.conditions.map(({ name, boundType }) =>
-      boundType ? heldType(boundType, (type) => columns.get(name)!.holds(type)) : null,
+    const mayBeMistyped = query.conditions.map(
+      ({ name, boundType }) =>
+        boundType !== undefined && columns.get(name)!.holds(otherBoundType[boundType]),
     );
-    return { version, types, ...reading };
+    return { version, mayBeMistyped, ...reading };
   }
 
   /** Returns a function's index, unless a deploy has removed a needed value or changed its kind. */

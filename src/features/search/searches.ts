@@ -17,7 +17,7 @@ import type { Page } from "./query/page.ts";
 import type { FindQuery, Query, TotalQuery } from "./query/query.ts";
 import type { Row } from "./query/row.ts";
 import type { Subtotal } from "./query/sums.ts";
-import { heldType, isWord } from "./query/value-types.ts";
+import { isWord, otherBoundType, type BoundType } from "./query/value-types.ts";
 import type { Indexes } from "./indexes.ts";
 import type { KeyLists } from "./key-lists.ts";
 import { queryOf } from "./query-of.ts";
@@ -43,8 +43,8 @@ const timeShare = 0.5;
 const retryAfterMs = 500;
 const partitionsNamedMax = 8;
 const finalCodes = ["too_large", "failed_precondition"];
-/** For each type of bound, the range that holds all values of the other type. */
-const ofOtherType = { number: { prefix: "" }, string: { gte: -Number.MAX_VALUE } };
+/** The ranges that hold all values of a type. */
+const allOfType = { number: { gte: -Number.MAX_VALUE }, string: { prefix: "" } };
 
 interface Scan extends Searcher {
   readonly search: unknown;
@@ -175,10 +175,9 @@ export class Searches {
   /** Fails unless the answers are the whole result, or the caller takes a part. */
   #checked(gathering: Gathering): Gathering | Promise<Gathering> {
     const { query, answers, missing } = gathering;
-    const mistyped = query.conditions.filter(({ boundType }, at) => {
-      const holds = (type: string): boolean => answers.some(({ types }) => types[at] === type);
-      return boundType !== undefined && (heldType(boundType, holds) ?? boundType) !== boundType;
-    });
+    const mistyped = query.conditions.filter((_, at) =>
+      answers.some(({ mayBeMistyped }) => mayBeMistyped[at]),
+    );
     if (mistyped.length === 0 || missing.length > 0) return checkWhole(gathering);
     return this.#checkBounds(gathering, mistyped).then(() => checkWhole(gathering));
   }
@@ -197,10 +196,14 @@ export class Searches {
         const where = { ...Object.fromEntries(rest), [name]: range };
         return (await this.#first(request, where, query.prefix))?.values[name];
       };
-      const held = await firstWith(ofOtherType[boundType!]);
-      if (held === undefined) continue;
-      // One word, such as "" or "none", may stand for a missing number.
-      if (isWord(held) && (await firstWith({ prefix: "", ne: held })) === undefined) continue;
+      const isPrefix = "prefix" in (query.where as Record<string, object>)[name]!;
+      const holds = async (type: BoundType): Promise<boolean> => {
+        const held = await firstWith(allOfType[type]);
+        // One word, such as "" or "none", may stand for a missing number.
+        if (isPrefix || !isWord(held)) return held !== undefined;
+        return (await firstWith({ prefix: "", ne: held })) !== undefined;
+      };
+      if ((await holds(boundType!)) || !(await holds(otherBoundType[boundType!]))) continue;
       throw wrongBound(request.functionName, condition);
     }
   }

@@ -187,6 +187,9 @@ test("a bound is refused if the keys that it selects from hold only the other ty
     client.find("order", { note: { gt: 5 } } as never, { prefix }).first();
   await assert.rejects(ofWords("cat/"), /holds only strings/);
   assert.equal(await ofWords("cat/1"), undefined);
+  for (const key of ["ann/2", "dan/1"]) await client.get("order", key).set(["", key[0]!]);
+  const byText = client.find("order", { amount: { gte: "2020" } } as never, { prefix: "ann/" });
+  await assert.rejects(byText.first(), /holds only numbers/);
 });
 
 test("a partial search goes without the partitions that do not answer, and names them", async () => {

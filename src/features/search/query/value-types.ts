@@ -27,8 +27,3 @@ export function lookalikeOf(value: IndexValue): IndexValue | undefined {
   if (value === "true" || value === "false") return value === "true";
   return isNumeral(value) ? Number(value) : undefined;
 }
-
-/** Returns a bound's type if an index holds that, else the other type if it holds that, else `null`. */
-export function heldType(bound: BoundType, holds: (type: BoundType) => boolean): BoundType | null {
-  return [bound, otherBoundType[bound]].find(holds) ?? null;
-}
