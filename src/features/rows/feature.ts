@@ -19,10 +19,8 @@ export function rowsFeature(runtime: Runtime): Hooks {
   return {
     ifUsed: {
       by: hasTables,
-      beforeHandler: (turn, _entity, host = turn) => {
-        keyRing.prepare();
-        turn.draft!.encryptCursors(new TurnCursors(runtime, keyRing, host));
-      },
+      beforeHandler: (turn, _entity, host = turn) =>
+        turn.draft!.encryptCursors(new TurnCursors(runtime, keyRing, host)),
     },
     onNode: ({ type }) => {
       if (type === "started" && registry.names.some((name) => hasTables(registry.find(name))))

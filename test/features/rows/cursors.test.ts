@@ -163,9 +163,10 @@ test("a handler that is the first to page after a start runs once", async () => 
   });
   await using cluster = await createTestCluster({ functions: { list }, nodes: 1, dataDir: true });
   await cluster.client.get("list", "a").fill();
-  await cluster.settled();
+  await cluster.client.get("list", "a").mail();
   await cluster.leave("node-1");
   await cluster.restart("node-1");
+  runCount = 0;
   await cluster.client.get("list", "a").mail();
   assert.equal(runCount, 1);
 });

@@ -56,18 +56,12 @@ export class KeyRing {
   /** Like `seal`, for code that cannot wait. */
   sealNow(cursor: string): string | typeof notYet {
     if (this.#ciphers.size > 0) return this.#sealed(cursor);
-    this.prepare();
+    if (!this.#isObtaining) void this.#obtain();
+    this.#isObtaining = true;
     return notYet;
   }
 
-  /** Begins to get a secret, and makes one if the cluster has none, so that `sealNow` need not fail. */
-  prepare(): void {
-    if (this.#isObtaining || this.#ciphers.size > 0) return;
-    this.#isObtaining = true;
-    void this.#obtain();
-  }
-
-  /** Begins to fetch the secrets that the cluster has. */
+  /** Begins to fetch the secrets that the cluster has, so that no turn has to be interrupted for them. */
   fetch(): void {
     if (this.#ciphers.size === 0) void this.#learn(() => this.#ciphers.size > 0, null);
   }
