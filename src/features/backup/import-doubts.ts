@@ -185,7 +185,9 @@ function trialOf(
   const entity = Entity.create(entityName(name, key));
   const draft = new Draft({ entity, shape, writer: trialWriter, hybridTime: 1 });
   draft.adopt({ fields, changedAt: 0 }, { before: 0, isDryRun: false });
-  entity.apply(draft.finish()!);
+  const commit = draft.finish();
+  if (commit === undefined) return {};
+  entity.apply(commit);
   let result: Entity | undefined;
   try {
     result = tryMigration(entity, definition)?.migrated;
