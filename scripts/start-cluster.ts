@@ -36,7 +36,7 @@ const usage = `Usage: npm start [-- options]
   --control      the same without protection: answers before replication, blind retries; exits 1
   --data-dir DIR nodes keep their data in this new folder, and all are killed before the count
   --flights N    only the first N of 20,000
-  --partitions N of the key space, a power of two (default 1024)
+  --partitions N of the key space, a power of two (default 256)
   --record FILE  write every answered call, one line of JSON each
   --json FILE    write what was counted
   --help         this text

@@ -50,7 +50,7 @@ const usage = `Usage: npm run node -- [options]
   --bucket-keep T   how long to keep earlier instants (default 7d)
   --from URL        start as a paused copy of the cluster in that bucket
   --at TIME         with --from: as it was then, such as 2026-12-28T10:15Z
-  --partitions N    of the key space: a power of two, the same on all nodes (default 1024)
+  --partitions N    of the key space: a power of two, the same on all nodes (default 256)
   --cuttable FOLDER write down there what of the data folder a power cut would leave: for proofs
   --late-sync MS    say that it is there so much before it is: for their controls
   --no-rest         take partitions at once, however often it was killed lately: for proofs that kill

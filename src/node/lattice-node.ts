@@ -77,6 +77,7 @@ import { LogThrottle } from "../runtime/diagnostics/log-throttle.ts";
 import { withRowsRead } from "../features/backup/table-rows.ts";
 import { writeState, type WriteOptions, type Writing } from "../features/backup/write-state.ts";
 import { whereIs, type KeyPlace } from "./where-is.ts";
+import { isPartitionCount } from "../ring/partition.ts";
 import { SessionPositions } from "../routing/session-positions.ts";
 import { assembleNode } from "./wiring/assemble-node.ts";
 import { lostDecisionsWarning } from "../views/lost-decisions.ts";
@@ -109,7 +110,7 @@ const farewellMs = 200;
  * The resources that the launcher passes to a new node. The node itself adds the remaining members
  * of `NodeFoundation`.
  */
-export type NodeGround = Omit<NodeFoundation, "bootTooLow" | "feed">;
+export type NodeGround = Omit<NodeFoundation, "bootTooLow" | "takesCount" | "feed">;
 
 /**
  * A session for calls made from a node's own process. Its token lets another caller continue it.
@@ -181,8 +182,8 @@ export class LatticeNode {
   }
 
   /**
-   * Builds the node's components. They are rebuilt if the node has to take a higher boot id (the id
-   * of this start).
+   * Builds the node's components. They are rebuilt if the node has to take a higher boot id (the id of
+   * one start), or another number of partitions.
    */
   #build(ground: NodeGround): NodeParts {
     const parts: NodeParts = assembleNode(this.#settings, {
@@ -191,6 +192,7 @@ export class LatticeNode {
       bootTooLow: (remembered) => {
         this.#bootTooLow(parts, remembered);
       },
+      takesCount: (partitionCount) => this.#takesCount(parts, partitionCount),
     });
     answerReports(parts, this);
     return parts;
@@ -217,8 +219,24 @@ export class LatticeNode {
       boot,
       remembered,
     });
+    this.#rebuild(parts, { ...identity, boot: later });
+  }
+
+  /** A node that was given no number of partitions, and has none stored, takes that of the first cluster that it meets. */
+  #takesCount(parts: NodeParts, partitionCount: number): boolean {
+    if (parts !== this.#parts || this.#isStopped || parts.bootstrap.exists) return false;
+    if (!this.#settings.takesOtherCount || !isPartitionCount(partitionCount)) return false;
+    this.#settings = { ...this.#settings, partitionCount, takesOtherCount: false };
+    const { identity } = parts.foundation;
+    const settings = { ...identity.settings, partitionCount };
+    // Other new nodes may know this start already.
+    this.#rebuild(parts, { ...identity, boot: identity.boot + 1, settings });
+    return true;
+  }
+
+  #rebuild(parts: NodeParts, identity: NodeIdentity): void {
     parts.stop();
-    const next = this.#build({ ...parts.foundation, identity: { ...identity, boot: later } });
+    const next = this.#build({ ...parts.foundation, identity });
     this.#parts = next;
     if (parts.foundation.disk === undefined) next.start();
     else void this.#startAgain(next);

@@ -128,7 +128,7 @@ export async function beginNode(
       disk = await disk!.startAfresh(error.message);
       return check();
     });
-    const settings = { ...given, partitionCount: partitionCountOf(given, disk, bucketCount) };
+    const settings = withStoredCount(given, disk, bucketCount);
     const auth = watched(settings.auth, () => node!);
     const access = new Access(auth, platform);
     const identity = identityOf(settings, listener.address, platform, owner);
@@ -158,23 +158,32 @@ export async function beginNode(
   }
 }
 
-function partitionCountOf(
+function withStoredCount(
   given: NodeSettings,
   disk: NodeDisk | undefined,
   bucketCount: number | undefined,
-): number {
-  const stored = given.takesStoredCount ? (disk?.owner?.partitionCount ?? bucketCount) : undefined;
-  return stored ?? given.partitionCount;
+): NodeSettings {
+  const stored = storedCountOf(disk) ?? bucketCount;
+  if (!given.takesOtherCount || stored === undefined) return given;
+  return { ...given, partitionCount: stored, takesOtherCount: false };
+}
+
+/** A node that was never admitted to a cluster has no count, and may correct its options. */
+function storedCountOf(disk: NodeDisk | undefined): number | undefined {
+  if (disk?.owner === undefined) return undefined;
+  const { members, generation, partitionCount } = disk.owner;
+  const wasAdmitted = members.length > 0 || generation !== undefined || disk.restored.size > 0;
+  return wasAdmitted ? partitionCount : undefined;
 }
 
 /** What decides whether a starting node fits its bucket. */
 function startOf(settings: NodeSettings, disk: NodeDisk | undefined): NodeStart {
-  const { takesStoredCount, partitionCount, signal } = settings;
+  const { takesOtherCount, partitionCount, signal } = settings;
   const copies = [...(disk?.restored.values() ?? [])];
   const restored = copies.find(({ copy }) => copy !== undefined)?.copy;
   const folder = disk?.owner;
   return {
-    partitionCount: takesStoredCount ? folder?.partitionCount : partitionCount,
+    partitionCount: takesOtherCount ? storedCountOf(disk) : partitionCount,
     genesis: folder?.generation?.genesis ?? restored?.genesis,
     hasPeers: settings.join.length > 0,
     folder,
@@ -247,9 +256,7 @@ function checkOwner(
         "with a folder of its own",
     );
   }
-  // A node that was never admitted to a cluster may correct its options.
-  if (owner.members.length === 0 && owner.generation === undefined && disk.restored.size === 0)
-    return;
+  if (storedCountOf(disk) === undefined) return;
   if (owner.partitionCount !== partitionCount) {
     throw new LatticeError(
       "failed_precondition",

@@ -39,6 +39,8 @@ export interface NodeFoundation {
    * current id must then no longer be used.
    */
   bootTooLow(remembered: BootId): void;
+  /** Offers the number of partitions of another node, and returns whether this one starts anew with it. */
+  takesCount(partitionCount: number): boolean;
   /** Reports an error after which the node must stop. */
   fatal(error: LatticeError): void;
 }

@@ -70,8 +70,8 @@ export interface NodeOptions<F extends Functions = Functions>
   /**
    * The number of partitions that keys are spread over: a power of two, 1 … 4096, fixed for the
    * life of a cluster and the same on all nodes. Fewer make replicated calls cheaper and startup
-   * faster; more spread the load more evenly. 128 suits up to 16 nodes.
-   * @default the number stored in `dataDir` or the bucket, else 1024
+   * faster; more spread the load more evenly, and are smaller to move.
+   * @default the number of `dataDir`, the bucket or the joined cluster, else 256
    */
   readonly partitions?: number | undefined;
   /**
@@ -171,10 +171,10 @@ export interface NodeSettings extends NetworkSettings, ServerlessSettings, Bucke
   /** The number of partitions: a power of two, fixed for the cluster's life. */
   readonly partitionCount: number;
   /**
-   * Whether the `partitions` option was omitted, so that the count stored in the data folder
-   * or the bucket applies.
+   * Whether the `partitions` option was omitted, so that the count of the data folder, the bucket
+   * or the joined cluster applies.
    */
-  readonly takesStoredCount: boolean;
+  readonly takesOtherCount: boolean;
   /** How long a node that may create a cluster first waits for join addresses that are silent. */
   readonly joinWaitMs: number;
   /** How long `leave` may take before the node stops anyway. */
@@ -294,7 +294,7 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
     signal,
     weight: tenthsOf(weight) / 10,
     partitionCount: checked.partitions ?? defaultPartitionCount,
-    takesStoredCount: checked.partitions === undefined,
+    takesOtherCount: checked.partitions === undefined,
     joinWaitMs: defaultJoinWaitMs,
     leaveBudgetMs: defaultLeaveBudgetMs,
     buggify: undefined,

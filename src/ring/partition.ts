@@ -6,12 +6,8 @@ import { murmur3, murmur3Pair } from "../codec/murmur3.ts";
 import { assert } from "../model/assert.ts";
 import type { PartitionId } from "../model/ids.ts";
 
-/**
- * The default number of partitions. A small cluster would be faster with fewer, but the default
- * must not change, because running clients would refuse a node that restarts with a different
- * count.
- */
-export const defaultPartitionCount = 1024;
+/** The number of partitions of a new cluster. With more, their objects no longer fit a processor's cache. */
+export const defaultPartitionCount = 256;
 
 /** Whether `count` is a valid number of partitions: a power of two. */
 export function isPartitionCount(count: number): boolean {

@@ -38,7 +38,7 @@ export interface PlacementMember {
 }
 
 export interface PlacementSettings {
-  /** The number of partitions: a power of two, fixed for the life of a cluster. @default 1024 */
+  /** The number of partitions: a power of two, fixed for the life of a cluster. @default 256 */
   readonly partitionCount?: number;
   /** The number of owners per partition, 1 … 64. @default 3 */
   readonly replicas?: number;

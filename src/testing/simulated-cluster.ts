@@ -326,6 +326,7 @@ export class SimulatedCluster {
     return {
       ...checked,
       partitionCount,
+      takesOtherCount: false,
       buggify: { packsEarly: true, ...buggify },
       coldKeys,
       ...(waits ? { joinWaitMs: foreverMs } : {}),

@@ -59,7 +59,8 @@ function agreeOnSettings(
     if (mine[setting] === theirs[setting]) continue;
     const values = `${theirs[setting]} here and ${mine[setting]} in the cluster`;
     const advice = "all nodes of a cluster need the same";
-    return refuse("settings_mismatch", `${optionNames[setting]} is ${values}: ${advice}`);
+    const refusal = refuse("settings_mismatch", `${optionNames[setting]} is ${values}: ${advice}`);
+    return setting === "partitionCount" ? { ...refusal, hint: mine.partitionCount } : refusal;
   }
   return undefined;
 }

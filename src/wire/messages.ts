@@ -192,10 +192,10 @@ export interface RefusedMessage {
   readonly code: RefusalCode;
   readonly message: string;
   /**
-   * The highest boot id (a number that rises with each restart) known for the refused node. Set
-   * when the code is `boot_too_low`.
+   * What lets the refused node correct itself. For `boot_too_low`, it is the highest boot id known for that
+   * node. For `settings_mismatch`, it is the number of partitions, if that differs.
    */
-  readonly rememberedBoot?: BootId;
+  readonly hint?: number;
 }
 
 /** Last message before an intended close, so that it is not taken for a crash. */

@@ -78,7 +78,7 @@ test("what cannot be is refused with what can", async () => {
     ["where/crt/ann", "GET", 404, /did you mean 'cart'/],
     ["stats?keys=x", "GET", 400, /keys must be an integer/],
     ["status", "POST", 405, /use GET/],
-    ["export/1024", "GET", 404, /name one from 0 to 1023/],
+    ["export/1024", "GET", 404, /name one from 0 to 255/],
     ["export", "GET", 404, /there is no partition ''/],
     ["import?replace-before=now", "POST", 400, /must be a time such as/],
     ["drain", "GET", 405, /use POST/],

@@ -34,11 +34,26 @@ test("a data folder keeps its number of partitions, and refuses another", async 
   });
 });
 
+test("nodes without a number take that of the cluster that they join, and keep it", async (t) => {
+  const dataDir = await mkdtemp(path.join(tmpdir(), "partitions-"));
+  t.after(() => rm(dataDir, { recursive: true }));
+  await using first = await startNode({ ...options, partitions: 16 });
+  await first.get("counter", "a").add();
+  const joining = { ...options, join: [first.address] };
+  const nodes = await Promise.all([startNode(joining), startNode({ ...joining, dataDir })]);
+  for (const [count, node] of nodes.entries()) {
+    assert.equal(node.status().partitionCount, 16);
+    assert.equal(await node.get("counter", "a").with({ timeoutMs: patienceMs }).add(), count + 2);
+  }
+  for (const node of nodes) await node.leave();
+  await assert.rejects(startNode({ ...joining, dataDir, partitions: 256 }), /16 partitions, not/);
+});
+
 test("a node with another number is told both, and which option to change", async () => {
   await using first = await startNode({ ...options, partitions: 16 });
-  await assert.rejects(startNode({ ...options, join: [first.address] }), {
+  await assert.rejects(startNode({ ...options, join: [first.address], partitions: 8 }), {
     code: "incompatible",
-    message: /partitions is 1024 here and 16 in the cluster/,
+    message: /partitions is 8 here and 16 in the cluster/,
   });
 });
 
@@ -47,7 +62,7 @@ test("a node that its cluster has refused can correct its options, and keep its 
   t.after(() => rm(dataDir, { recursive: true }));
   await using first = await startNode({ ...options, partitions: 1 });
   const joining = { ...options, dataDir, join: [first.address] };
-  await assert.rejects(startNode(joining), { code: "incompatible" });
+  await assert.rejects(startNode({ ...joining, partitions: 2 }), { code: "incompatible" });
   await assert.rejects(startNode({ ...joining, partitions: 1, cluster: "other" }), {
     code: "incompatible",
   });

@@ -84,7 +84,7 @@ export function computeGolden(): Golden {
   return {
     keys: keys.map(([name, key]) => [name, key, partitionOf(name, key, 1024)]),
     clusters: clusters.map(({ members, settings }) => {
-      const placement = placementOf(members, settings);
+      const placement = placementOf(members, { partitionCount: 1024, ...settings });
       const { owners, replicas, partitionCount } = placement;
       return {
         members: placement.members.map(({ id, weight, zone }) => `${id} ${weight} ${zone}`),

@@ -16,6 +16,8 @@ function members(count: number, name = "grid"): readonly PlacementMember[] {
   }));
 }
 
+const large = { partitionCount: 1024 };
+
 interface Load {
   readonly primaries: ReadonlyMap<string, number>;
   readonly held: ReadonlyMap<string, number>;
@@ -115,7 +117,7 @@ test("no member gets more primaries than its cap while others have room", async 
 
 test("load is balanced to within 1.3 times the mean", () => {
   for (const count of [3, 7, 10, 14, 31, 49]) {
-    const { primaries, held } = loadOf(placementOf(members(count)));
+    const { primaries, held } = loadOf(placementOf(members(count), large));
     const mean = 1024 / count;
     assert.equal(held.size, count);
     assert.ok(Math.max(...primaries.values()) <= Math.ceil(1.25 * mean));
@@ -126,7 +128,7 @@ test("load is balanced to within 1.3 times the mean", () => {
 
 test("a member's load follows its weight", () => {
   const list = members(8).map((member, index) => ({ ...member, weight: index < 4 ? 0.5 : 2 }));
-  const { primaries } = loadOf(placementOf(list));
+  const { primaries } = loadOf(placementOf(list, large));
   for (const { id, weight } of list) {
     const share = (1024 * weight) / 10;
     const count = primaries.get(id) ?? 0;
@@ -139,16 +141,16 @@ for (const count of [3, 10, 30]) {
     const ideal = (1024 * 3) / (count + 1);
     const ratios: number[] = [];
     for (const name of ["grid", "node", "a", "worker", "eu", "x9", "pod", "edge", "db", "n"]) {
-      const before = placementOf(members(count, name));
-      const after = placementOf(members(count + 1, name));
+      const before = placementOf(members(count, name), large);
+      const after = placementOf(members(count + 1, name), large);
       const joins = copiesMoved(before, after) / ideal;
       const leaves = copiesMoved(after, before) / ideal;
       ratios.push(joins, leaves);
       // How much a single newcomer takes depends on where its points fall.
       assert.ok(Math.max(joins, leaves) <= 1.35, `${name}: ${joins} ${leaves}`);
     }
-    const named = placementOf(members(count));
-    assert.ok(copiesMoved(named, placementOf(members(count + 1))) <= 1.25 * ideal);
+    const named = placementOf(members(count), large);
+    assert.ok(copiesMoved(named, placementOf(members(count + 1), large)) <= 1.25 * ideal);
     ratios.sort((a, b) => a - b);
     assert.ok(ratios[10]! <= 1.1, ratios.join(" "));
   });
@@ -156,8 +158,8 @@ for (const count of [3, 10, 30]) {
 
 test("one member more or less never replaces all owners of a partition", () => {
   for (const count of [3, 10, 30]) {
-    const before = placementOf(members(count));
-    const after = placementOf(members(count + 1));
+    const before = placementOf(members(count), large);
+    const after = placementOf(members(count + 1), large);
     for (let partition = 0; partition < 1024; partition += 1) {
       const old = before.ownersOf(partition);
       assert.ok(after.ownersOf(partition).some((owner) => old.includes(owner)));
@@ -168,7 +170,7 @@ test("one member more or less never replaces all owners of a partition", () => {
 test("replicas are spread over the zones", () => {
   const list = members(9).map((member, index) => ({ ...member, zone: `z${index % 3}` }));
   const zones = new Map(list.map(({ id, zone }) => [id, zone]));
-  const placement = placementOf(list);
+  const placement = placementOf(list, large);
   for (let partition = 0; partition < 1024; partition += 1) {
     assert.equal(new Set(placement.ownersOf(partition).map((id) => zones.get(id))).size, 3);
   }
@@ -179,7 +181,7 @@ test("a zone that is too small to share the load does not leave partitions short
     ...member,
     zone: index === 0 ? "lone" : "rest",
   }));
-  const placement = placementOf(list);
+  const placement = placementOf(list, large);
   for (let partition = 0; partition < 1024; partition += 1) {
     assert.equal(new Set(placement.ownersOf(partition)).size, 3);
   }

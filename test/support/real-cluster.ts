@@ -21,7 +21,7 @@ export interface RealClusterOptions {
   readonly functionsFile: string;
   /** Copies of every partition. @default 3 */
   readonly replicas?: number | undefined;
-  /** Partitions of the cluster, a power of two. @default 1024 */
+  /** Partitions of the cluster, a power of two. @default 256 */
   readonly partitions?: number | undefined;
   /** Of Node.js, for the processes. */
   readonly flags?: readonly string[] | undefined;

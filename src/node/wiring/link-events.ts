@@ -71,6 +71,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
     bootTooLow: (remembered) => {
       parts.foundation.bootTooLow(remembered);
     },
+    takesCount: (partitionCount) => parts.foundation.takesCount(partitionCount),
     ...refusalEvents(parts),
     duplicateNode: (refused) => {
       parts.events.tell({ type: "node.duplicate", ...refused });

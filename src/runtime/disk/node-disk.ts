@@ -314,6 +314,8 @@ export class NodeDisk {
     this.#events = events;
     const cleanedAt = owner.cleanedAt ?? this.#options.platform.clock.wallNow();
     this.#owner = { ...owner, hasAllInMemory: !this.#host.hasColdKeys, cleanedAt };
+    // A node that takes another identity begins a second time.
+    this.#cleanTimer?.cancel();
     this.#cleanLater();
     this.#firstMark = this.#writeOwner();
     await this.ownerSynced(() => true);

@@ -48,7 +48,7 @@ export function welcomeFor(local: LocalIdentity, hello: HelloMessage): WelcomeMe
 export function refusal(code: RefusalCode, message: string, remembered?: BootId): RefusedMessage {
   return remembered === undefined
     ? { type: "refused", code, message }
-    : { type: "refused", code, message, rememberedBoot: remembered };
+    : { type: "refused", code, message, hint: remembered };
 }
 
 /**

@@ -31,6 +31,8 @@ export interface LinkEvents {
    * restart, is lower than one that the peer remembers.
    */
   bootTooLow(remembered: BootId): void;
+  /** Called when a peer has another number of partitions. Returns whether this node starts anew with that. */
+  takesCount(partitionCount: number): boolean;
   /** Called when a second process is refused for trying to join with the id of a running node. */
   duplicateNode(refused: DuplicateNode): void;
   /** Called when a dialled node does not share this node's cluster secret. */

@@ -398,7 +398,8 @@ export class Links {
 
   #refused(address: string, outcome: DialOutcome & { readonly type: "refused-hello" }): void {
     const { events } = this.#options;
-    const { code, message, rememberedBoot } = outcome.refused;
+    const { code, message, hint } = outcome.refused;
+    if (code === "settings_mismatch" && hint !== undefined && events.takesCount(hint)) return;
     if (code === "same_node") {
       this.#noteAlias(address, this.#options.self);
       // The previous process is gone, because this node now has its address.
@@ -410,7 +411,7 @@ export class Links {
         this.#tellAbout(address, "replaced");
     }
     if (isMismatch(outcome.refused)) this.mismatchedPeers.note({ address, message });
-    if (code === "boot_too_low" && rememberedBoot !== undefined) events.bootTooLow(rememberedBoot);
+    if (code === "boot_too_low" && hint !== undefined) events.bootTooLow(hint);
     else events.refused(address, code, message);
   }
 

@@ -92,7 +92,7 @@ export const refusedFields: FieldsOf<Omit<RefusedMessage, "type">> = {
     "older_cluster",
   ]),
   message: prose,
-  rememberedBoot: absent(varint),
+  hint: absent(varint),
 };
 
 export const goodbyeFields: FieldsOf<Omit<GoodbyeMessage, "type">> = {

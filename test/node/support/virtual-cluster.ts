@@ -81,6 +81,7 @@ export class VirtualCluster {
       host,
       nodeId: host,
       partitionCount: 64,
+      takesOtherCount: false,
       ...this.settings,
       ...changes,
     };
