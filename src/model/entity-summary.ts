@@ -6,7 +6,7 @@ import type { HybridTime } from "./time.ts";
  */
 export interface EntitySummary {
   readonly digest: number;
-  /** The entity's `stateHash` at every watermark from `hashFrom` on. */
+  /** The entity's `stateHash` at every watermark from `hashFrom` on; `NaN` if it is unknown. */
   readonly hash: number;
   /** The least watermark at which all of the entity's call records have expired. */
   readonly hashFrom: number;

@@ -62,7 +62,8 @@ export class IdleShutdown {
   #hasWork(): boolean {
     const { parts } = this.#node;
     return (
-      this.#use.visits.openCount + parts.clients.count + parts.outbox.depth > 0 ||
+      this.#use.visits.openCount + parts.clients.count > 0 ||
+      !parts.outbox.isIdle ||
       parts.commits.isReplaying ||
       parts.hooks.workBefore("sleep") !== undefined
     );

@@ -567,6 +567,7 @@ export class NodeParts {
     const retireAt = buggify?.retireAt ?? turnSettingsDefault.retireAt;
     const historyBytes = buggify?.historyBytes ?? turnSettingsDefault.historyBytes;
     const hasDisk = this.foundation.disk !== undefined;
+    const hasColdKeys = this.foundation.disk?.cold !== undefined;
     return {
       registry: this.registry,
       store: new EntityStore({
@@ -575,9 +576,13 @@ export class NodeParts {
         clusterClock,
         minCopies,
         hasDisk,
+        // A follower with cold keys stacks its commits on the images in its log.
+        isReadByFollowers: (name) =>
+          hasColdKeys || this.hooks.isReadByFollowers.some((isRead) => isRead(name)),
       }),
       calls: this.caller,
       watchedCalls: () => this.hooks.watchedCalls,
+      loggedSends: (address) => this.hooks.sendLog?.loadOf(address),
       moves: this.running,
       values: { encode: encodeValue, decode: decodeValue },
       platform,
@@ -634,6 +639,7 @@ export class NodeParts {
       clusterNow,
       timers: this.scheduler,
       housekeeping: this.housekeeping,
+      hasBucket: this.settings.bucket !== undefined,
       countServed: (count) => (this.calls.servedCount += count),
       buggify: this.settings.buggify,
     });
@@ -674,7 +680,7 @@ export class NodeParts {
       retryBytesMax: platform.heapBytesMax * sharesWithinKeys.retries,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,
       holdsMerge: (entity) => this.hooks.holdsMerge.some((holds) => holds(entity)),
-      expectsCommits: () => this.hooks.transactor?.lines.isEmpty === false,
+      latestStamp: () => this.clusterClock.latest,
       isTight: (partition) => this.memory.isTight(partition),
       // A partition is saved whole if it forgets a deletion that the bucket has not seen.
       tightTombstoneMs: 3 * (settings.bucket?.everyMs ?? 0),

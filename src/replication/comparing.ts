@@ -10,7 +10,13 @@ import type { ProcessId } from "../model/ids.ts";
 import { sameTerm } from "../model/term.ts";
 import type { PartitionMessage } from "../wire/replication-messages.ts";
 import type { Copy } from "./copy/copy.ts";
-import { answersStale, learnCommitted, replaceCopy, tellSynced } from "./following.ts";
+import {
+  answersStale,
+  catchUpWithTail,
+  learnCommitted,
+  replaceCopy,
+  tellSynced,
+} from "./following.ts";
 import type { Checksum } from "./keys/checksum.ts";
 import type { Comparison, PartitionState } from "./partition-state.ts";
 import { tellKept } from "./primary/leading.ts";
@@ -31,6 +37,7 @@ export function compare(s: PartitionState, share: number | undefined, now: numbe
   if (leadership === undefined || copy === undefined || underWay(s) !== undefined) return;
   const { position } = copy;
   const links = leadership.links().filter(({ acked, sent }) => acked >= 0 && sent === position);
+  leadership.endTails();
   if (links.length === 0) return;
   begin(s, copy, share, now);
   stepComparison(s, now);
@@ -47,7 +54,8 @@ export function onCompare(
   const { copy } = s;
   if (s.leadership !== undefined || copy === undefined || !sameTerm(copy.synced, term)) return;
   // A follower that is slower than its primary finishes the last comparison instead.
-  if (copy.position === position && underWay(s)?.expected === undefined) begin(s, copy, share, now);
+  if (copy.position !== position || underWay(s)?.expected !== undefined) return;
+  if (catchUpWithTail(s, now)) begin(s, copy, share, now);
 }
 
 export function onDigest(
@@ -68,7 +76,7 @@ export function onDigest(
   let comparison = underWay(s);
   if (comparison?.expected !== undefined) return;
   if (comparison?.checksum.position !== position) {
-    if (copy.position !== position || copy.logLength > 0) return;
+    if (copy.position !== position || copy.logLength > 0 || !catchUpWithTail(s, now)) return;
     comparison = begin(s, copy, content?.share, now);
   }
   comparison.expected = message;
@@ -98,7 +106,7 @@ function begin(s: PartitionState, copy: Copy, share: number | undefined, now: nu
 
 /** The comparison that has begun, unless an image or a new term has ended it. */
 function underWay({ comparison, copy }: PartitionState): Comparison | undefined {
-  return comparison?.checksum === copy?.store.checksum ? comparison : undefined;
+  return comparison?.checksum === copy?.upkeep.checksum ? comparison : undefined;
 }
 
 /** Also reminds the followers which replaced owner sets no longer count, and what is kept. */

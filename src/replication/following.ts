@@ -7,6 +7,8 @@ import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";
 import type { CopyImage, PartitionMessage, StreamPosition } from "../wire/replication-messages.ts";
+import { commitIn } from "../wire/record.ts";
+import { differenceOf } from "./copy/tail-check.ts";
 import { Copy } from "./copy/copy.ts";
 import { basisFor, canInstall } from "./copy/images.ts";
 import type { Divergence } from "./effect.ts";
@@ -15,7 +17,7 @@ import { endLeadership } from "./primary/leading.ts";
 import { presentProcesses } from "./primary/owner-changes.ts";
 import { twoAreEnough } from "./owner-sets.ts";
 import type { PartitionState } from "./partition-state.ts";
-import { timing } from "./timing.ts";
+import { limits, timing } from "./timing.ts";
 
 type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { type: T }>;
 
@@ -124,10 +126,12 @@ export function noteFollowing(s: PartitionState): void {
 function extend(
   s: PartitionState,
   copy: Copy,
-  { term, position, committed, commit, owners, watermark }: Message<"delta">,
+  { term, position, committed, commit, record, notes, owners, watermark }: Message<"delta">,
   now: number,
 ): void {
-  if (commit !== undefined) copy.append(commit);
+  const hasCommit = commit !== undefined || record !== undefined;
+  if (hasCommit && !catchUpWithTail(s, now)) return;
+  if (hasCommit) copy.append(commit ?? commitIn(record!), record, notes);
   else if (owners !== undefined) {
     copy.appendOwners(owners);
     s.infers = twoAreEnough(copy.owners, s.self, term.process);
@@ -135,8 +139,36 @@ function extend(
     if (s.isOwner) s.dropAt = Infinity;
     s.effects.emit({ type: "owners-changed", owners: copy.owners });
   } else if (watermark !== undefined) copy.appendWatermark(watermark);
-  else copy.appendBarrier();
+  else copy.appendBarrier(notes);
   learnCommitted(s, s.infers ? position + 1 : committed, now);
+}
+
+/** Handles `images`, which replace the first records of the tail (rule 38). */
+export function onImages(s: PartitionState, message: Message<"images">, now: number): void {
+  const { copy, options } = s;
+  if (s.leadership !== undefined || copy === undefined || !sameTerm(copy.synced, message.term))
+    return;
+  if (!copy.mayTake(message)) return void catchUpWithTail(s, now, message.position);
+  const { shipmentsPerCheck = limits.shipmentsPerCheck, partition, entities } = options;
+  const isChecked = (s.shipmentCount++ + partition) % shipmentsPerCheck === 0;
+  const error = isChecked ? differenceOf(copy, message, entities) : undefined;
+  copy.take(message);
+  if (error === undefined) return;
+  const { term, position } = message;
+  replaceCopy(s, term.process, { type: "diverged", primary: term.process, position, error }, now);
+}
+
+/** Applies the tail. If a record cannot be applied, this asks for a new copy and returns false. */
+export function catchUpWithTail(s: PartitionState, now: number, upTo = Infinity): boolean {
+  const copy = s.copy!;
+  try {
+    copy.applyTailUpTo(upTo);
+    return true;
+  } catch (error) {
+    const { process: primary } = copy.synced;
+    replaceCopy(s, primary, { type: "diverged", primary, position: copy.position, error }, now);
+    return false;
+  }
 }
 
 export function onCommitted(

@@ -39,6 +39,10 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly replicas?: number;
   /** @default limits.sliceKeys */
   readonly sliceKeys?: number | undefined;
+  /** @default limits.tailBytesMin */
+  readonly tailBytesMin?: number | undefined;
+  /** @default limits.shipmentsPerCheck */
+  readonly shipmentsPerCheck?: number | undefined;
   /** Paces snapshots, elections and handovers. Without it, none of them is delayed. */
   readonly flow?: Flow;
   /** The journal that persists the copy. Without it, the copy is only in memory. */

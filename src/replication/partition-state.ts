@@ -94,6 +94,8 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
    * recomputes this flag.
    */
   isSteady = false;
+  /** How many shipments this follower has taken, so that it can check some of them. */
+  shipmentCount = 0;
 
   leadership: Leadership<E> | undefined;
   handover: Handover | undefined;

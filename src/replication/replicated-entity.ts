@@ -64,6 +64,8 @@ export interface ReplicatedEntity<Self> {
   readonly unreadBytes?: number;
   /** The estimated size of the whole encoded entity. */
   readonly byteSize: number;
+  /** Like `byteSize`, but `Infinity` if the entity has parts that are costly to encode or to replace. */
+  readonly shippedBytes: number;
   /** Whether the entity needs no attention for now, so that it may be kept as bytes. */
   readonly mayBePacked: boolean;
   /** Whether the entity is deleted or marked as expired, so that it is unlikely to be used again. */
@@ -74,8 +76,8 @@ export interface ReplicatedEntity<Self> {
   readonly hasOneCommit: boolean;
   /** Describes the entity for the time that it is kept as bytes. */
   summary(): EntitySummary;
-  /** The results of `encodeChunked` and `summary`, which are cheaper to get together. */
-  pack(): { readonly bytes: Chunked; readonly summary: EntitySummary };
+  /** The results of `encodeChunked` and `summary`, which are cheaper to get together. Without `withHash`, the hash may be unknown. */
+  pack(withHash?: boolean): { readonly bytes: Chunked; readonly summary: EntitySummary };
   /**
    * Whether the entity was deleted before `time` and has no pending work, so that it may be removed
    * permanently.
@@ -89,6 +91,8 @@ export interface ReplicatedEntity<Self> {
   /** Whether cloning the entity costs less than applying a commit to it. */
   readonly isCheapToClone: boolean;
   clone(): Self;
+  /** A clone that holds the open work of these notes itself. */
+  withNotes(notes: readonly Uint8Array[]): Self;
   encode(): Uint8Array;
   /** The same bytes as `encode`, without copying the pages of tables. */
   encodeChunked(): Chunked;
@@ -97,6 +101,7 @@ export interface ReplicatedEntity<Self> {
 /** An entity of any type, for protocol code that never returns entities to its caller. */
 export interface AnyEntity extends ReplicatedEntity<AnyEntity> {
   clone(): AnyEntity;
+  withNotes(notes: readonly Uint8Array[]): AnyEntity;
 }
 
 /** Creates empty entities and decodes stored ones. */

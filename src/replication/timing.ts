@@ -103,6 +103,11 @@ export const limits = {
   windowBytes: 4 * 1024 * 1024,
   /** The window grows by this for each entity, because deltas pile up behind a large snapshot. */
   windowBytesPerKey: 32,
+  /** The primary ships images when the followers' tails have a size between these two (rule 38). */
+  tailBytesMin: 16 * 1024,
+  tailBytesMax: 256 * 1024,
+  /** A follower compares one in this many shipments with its tail. */
+  shipmentsPerCheck: 64,
   /** How many entities one step may visit. Longer passes over a partition go in slices. */
   sliceKeys: 4_096,
   /** The maximum number of commits in a partition's uncommitted log. */

@@ -30,6 +30,8 @@ export interface Buggify {
   readonly imagePieceBytes?: number | undefined;
   /** How many keys of a partition one step may visit. */
   readonly sliceKeys?: number | undefined;
+  /** The size of the followers' tails at which a primary ships images. */
+  readonly tailBytesMin?: number | undefined;
   /** The maximum number of snapshots in flight to one process. */
   readonly snapshotsUnderWayMax?: number | undefined;
   /** Packs every idle key right after its use and, with `coldKeys`, evicts it from memory. */

@@ -53,8 +53,9 @@ export function isHousekeeping(operation: Operation): boolean {
     case "edits":
     case "fail":
     case "park":
-    case "outbox":
       return false;
+    case "outbox":
+      return operation.isMove === true;
   }
 }
 

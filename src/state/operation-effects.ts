@@ -231,7 +231,8 @@ function adoptSends(parts: EntityParts, { entries, failed }: OutboxOperation): v
   const outbox = outboxOf(parts);
   for (const entry of entries) {
     // Confirmations and merges treat an entry as unknown unless the vector covers its commit.
-    parts.context.advance(entry.writer, sequenceOfSend(entry));
+    if (!parts.context.hasLeft(entry.writer))
+      parts.context.advance(entry.writer, sequenceOfSend(entry));
     outbox.add(entry);
   }
   for (const send of failed) outbox.addOldRefusal(send);

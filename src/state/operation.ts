@@ -176,6 +176,8 @@ export interface DiscardOperation {
  */
 export interface OutboxOperation {
   readonly type: "outbox";
+  /** Whether the sends only move here from the partition's log. This is not encoded. */
+  readonly isMove?: true;
   readonly entries: readonly OutboxEntry[];
   readonly failed: readonly FailedSend[];
 }

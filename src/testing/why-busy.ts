@@ -142,7 +142,7 @@ function callsUnderWay(parts: readonly NodeParts[]): string | undefined {
   for (const { turns, outbox, hooks, commits, self } of parts) {
     if (commits.isReplaying) return `${self} wakes keys`;
     if (turns.inFlightCount > 0) return `${self} has ${turns.inFlightCount} turns`;
-    if (outbox.depth > 0) return `${self} has ${outbox.depth} calls in outboxes`;
+    if (!outbox.isIdle) return `${self} has ${outbox.unansweredCount} calls in outboxes`;
     const work = hooks.workBefore("settle");
     if (work !== undefined) return `${self} ${work}`;
   }

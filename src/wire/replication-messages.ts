@@ -6,6 +6,7 @@ import type { Chunked } from "../model/chunked.ts";
 import type { ColdImage } from "../model/cold-image.ts";
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, PartitionId, ProcessId, WriterId } from "../model/ids.ts";
+import type { HybridTime } from "../model/time.ts";
 import type { Term } from "../model/term.ts";
 
 /**
@@ -88,6 +89,14 @@ export interface Commit {
   readonly origin?: ForkOrigin;
 }
 
+/** A commit on the primary that has just made it. */
+export interface NewCommit extends Commit {
+  /** The notes that change in the same position. */
+  readonly notes?: NoteChanges | undefined;
+  /** Is called when the commit has taken its position. */
+  readonly onAppended?: (() => void) | undefined;
+}
+
 /** The incarnations that a commit builds on, in an entity that a fork has created. */
 export interface ForkOrigin {
   /** The incarnation with which the fork began the entity. */
@@ -160,7 +169,17 @@ export type PartitionMessage =
       readonly term: Term;
       readonly position: number;
       readonly committed: number;
+      /** The commit at this position. A record that may wait is not decoded when it arrives. */
       readonly commit: Commit | undefined;
+      /** The same commit as bytes (`record.ts`), unless it is too long for one message. */
+      readonly record: Uint8Array | undefined;
+      /**
+       * If it is set, the commit is applied at once, after the follower's tail up to this position.
+       * Otherwise its record may wait in the tail (rule 38).
+       */
+      readonly after: number | undefined;
+      /** The notes that this position adds and drops, if any. */
+      readonly notes: NoteChanges | undefined;
       /** The partition's new owner set, if this delta changes it. */
       readonly owners: Owners | undefined;
       /** The partition's new deduplication watermark, if this delta advances it. */
@@ -173,6 +192,7 @@ export type PartitionMessage =
        */
       readonly defersAck: boolean;
     }
+  | ({ readonly type: "images"; readonly term: Term } & Shipment)
   /**
    * Announces how many log positions are committed. That number normally travels with the next
    * `delta` message, so this is sent only when none is due.
@@ -278,6 +298,28 @@ export interface ImageEntity {
   readonly summary?: EntitySummary | undefined;
 }
 
+/** Open work of an entity, which its partition keeps beside it (rule 39). */
+export interface Note {
+  /** No two notes of a copy have the same id. */
+  readonly id: number;
+  /** The name of the entity, and then whatever the note says. */
+  readonly bytes: Uint8Array;
+}
+
+export interface NoteChanges {
+  readonly added: readonly Note[];
+  readonly dropped: readonly number[];
+}
+
+/** The images that replace the records in a follower's tail (rule 38). */
+export interface Shipment {
+  /** The images cover the records after this position. */
+  readonly base: number;
+  /** The committed position that the images show. They cover the records up to it. */
+  readonly position: number;
+  readonly entities: readonly ImageEntity[];
+}
+
 /** More entities than can be encoded or stored in one step. */
 export interface ImageBulk {
   /** There are at most this many. */
@@ -307,6 +349,8 @@ export interface CopyImage {
   readonly bulk?: ImageBulk;
   /** The uncommitted log, in stream order. */
   readonly log: readonly LogEntry[];
+  /** All notes as of `position`, also in a partial image. */
+  readonly notes: readonly Note[];
   /**
    * The base of a partial snapshot; `undefined` for a full one. A partial snapshot lists only the
    * entities changed after this position, which the receiver's copy must have reached.
@@ -318,7 +362,9 @@ export interface CopyImage {
 export type ImageMessage = Extract<PartitionMessage, { readonly type: "snapshot" | "copy" }>;
 
 /** A message that may be sent in pieces, because it can carry whole entities. */
-export type LongMessage = ImageMessage | Extract<PartitionMessage, { readonly type: "delta" }>;
+export type LongMessage = ImageMessage | Delta;
+
+export type Delta = Extract<PartitionMessage, { readonly type: "delta" }>;
 
 /** One piece of a long message, which is usually a partition snapshot. */
 export interface ImagePiece {
@@ -343,8 +389,11 @@ export interface ReplicationMessage {
    * The batch's sequence number. If it is present, the receiver is asked to acknowledge the batch
    * with a single `Receipt`. It rises with each numbered batch of the sender.
    */
-  readonly batch?: number;
-  readonly receipt?: Receipt;
+  readonly batch?: number | undefined;
+  /** The latest timestamp of the sender's clock. It comes with `batch`. */
+  readonly stamp?: HybridTime | undefined;
+  /** The receipts for batches that went the other way, oldest first. */
+  readonly receipts?: readonly Receipt[];
 }
 
 /**

@@ -6,9 +6,10 @@ import { test } from "node:test";
 import { repositoryRoot, sourceFiles } from "../../scripts/checks/source-files.ts";
 import { mutants as diskMutants } from "../model-checking/disks/rules.ts";
 import { leaseModel } from "../model-checking/leases/model.ts";
+import { tailModel } from "../model-checking/tails/model.ts";
 import { mutants as otherMutants } from "../model-checking/replication/rules.ts";
 
-const mutants = { ...otherMutants, ...diskMutants, ...leaseModel.mutants };
+const mutants = { ...otherMutants, ...diskMutants, ...leaseModel.mutants, ...tailModel.mutants };
 const folder = "src/replication";
 const page = read(`${folder}/README.md`);
 /** The text under the heading of each rule, by number. */

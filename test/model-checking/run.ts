@@ -3,6 +3,8 @@ import { diskModel } from "./disks/model.ts";
 import { runCommand } from "./exploration/command.ts";
 import { laneModel } from "./lanes/model.ts";
 import { leaseModel } from "./leases/model.ts";
+import { sendModel } from "./sends/model.ts";
+import { tailModel } from "./tails/model.ts";
 import { replicationModel } from "./replication/model.ts";
 import { transactionModel } from "./transactions/model.ts";
 
@@ -11,6 +13,8 @@ const models = {
   disks: diskModel,
   lanes: laneModel,
   leases: leaseModel,
+  sends: sendModel,
+  tails: tailModel,
   transactions: transactionModel,
 };
 

@@ -55,7 +55,10 @@ describe("npm run model", () => {
         ["disks", "--break", "answersEarly"],
         /✖ --break takes one of halfBase, .*, not answersEarly/,
       ],
-      [["discs"], /✖ the models are replication, disks, lanes, leases, transactions, not discs/],
+      [
+        ["discs"],
+        /✖ the models are replication, disks, lanes, leases, sends, tails, transactions, not discs/,
+      ],
     ] as const) {
       const { code, output } = await run(...words);
       assert.equal(code, 2);

@@ -1,10 +1,9 @@
 /** The failed and waiting work that each version has stored can be retried or discarded. */
 import assert from "node:assert/strict";
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
-import { gunzipSync } from "node:zlib";
 import * as main from "latticework";
 import * as connectors from "latticework/connectors";
 import { startNode } from "latticework/node";
@@ -12,19 +11,14 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import type { FailedView } from "../../src/views/failed-work.ts";
 import { runCli } from "../cli/cli-process.ts";
+import { copySample } from "../node/data-folders/copy-sample.ts";
 import { functionsOf, nodeOptions } from "../node/data-folders/kept-work/functions.ts";
 
 /** Opens a copy of a sample, two hours after it was written. */
 async function open(t: TestContext, version: string) {
   const sample = path.join(import.meta.dirname, "../node/data-folders/kept-work", version);
   const dataDir = await mkdtemp(path.join(tmpdir(), "kept-work-"));
-  await cp(path.join(sample, "data-folder"), dataDir, { recursive: true });
-  for (const name of await readdir(dataDir, { recursive: true })) {
-    if (!name.endsWith(".gz")) continue;
-    const file = path.join(dataDir, name);
-    await writeFile(file.slice(0, -".gz".length), gunzipSync(await readFile(file)));
-    await rm(file);
-  }
+  await copySample(path.join(sample, "data-folder"), dataDir);
   const outside = await readFile(path.join(sample, "outside.json"), "utf8");
   const { at } = JSON.parse(outside) as { at: number };
   const [now, shiftMs] = [Date.now.bind(Date), at + 2 * 3_600_000 - Date.now()];

@@ -21,6 +21,8 @@ class Named implements ReplicatedEntity<Named> {
   readonly isPlain = false;
   readonly hasOneCommit = false;
   readonly byteSize = 0;
+  readonly shippedBytes = 0;
+  readonly withNotes = (): Named => this;
   summary(): EntitySummary {
     return { ...blankSummary, digest: this.digest, hash: this.digest };
   }

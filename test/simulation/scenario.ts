@@ -176,6 +176,7 @@ export interface Scenario {
     | "keyBudgetBytes"
     | "imagePieceBytes"
     | "sliceKeys"
+    | "tailBytesMin"
     | "snapshotsUnderWayMax"
     | "tombstoneMs"
     | "lapsedKeptMs"
@@ -439,6 +440,7 @@ function drawScenario(seed: number): Scenario {
       evictAlways: seededRandom(seed, "packing")() < packingShare,
       imagePieceBytes: random() < 0.5 ? undefined : 2 ** (6 + random() * 6),
       sliceKeys: [1, 3, undefined, undefined][randomBelow(seededRandom(seed, "slices"), 4)],
+      tailBytesMin: [1, 300, 2_000, undefined][randomBelow(seededRandom(seed, "tails"), 4)],
       snapshotsUnderWayMax: random() < 0.5 ? undefined : 1 + randomBelow(random, 4),
       tombstoneMs: drawTombstoneMs(seededRandom(seed, "tombstones")),
       lapsedKeptMs: drawTombstoneMs(seededRandom(seed, "lapsed")),

@@ -1,3 +1,6 @@
+import { blankSummary } from "../../src/model/entity-summary.ts";
+import { recordOf } from "../../src/wire/record.ts";
+import type { ImageEntity } from "../../src/wire/replication-messages.ts";
 /** Arbitrary messages of every type, within what the wire accepts. */
 import * as fc from "fast-check";
 import { transactionOf } from "../../src/wire/transaction.ts";
@@ -142,6 +145,10 @@ const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts" | "chunks" | "o
 const commitWithOrigin = fc
   .tuple(commit, fc.nat(300), count)
   .map(([each, half, previous]) => ({ ...each, origin: { first: 2 * half, previous } }));
+const notes = listOf(plain({ id: count, bytes }));
+const summary = plain({ digest: count, hash: count, expireAt: count, hasTasks: flag }).map(
+  (some) => ({ ...blankSummary, ...some }),
+);
 const transaction = listOf(commit).map(transactionOf);
 const standing: fc.Arbitrary<Standing> = record<Standing>(
   {
@@ -169,6 +176,7 @@ const copy: fc.Arbitrary<CopyImage> = record<Omit<CopyImage, "bulk">>(
     newIncarnation: count,
     watermark: plain({ time: count, deliveryDeadline: count, position: count }),
     ...copyParts,
+    notes,
     from: maybe(plain({ synced: term, position: count, committed: count })),
   },
   {},
@@ -200,11 +208,24 @@ const partitionMessages: Partitions = {
     position: count,
     committed: count,
     commit: maybe(fc.oneof(commit, transaction)),
+    after: maybe(count),
+    notes: maybe(plain({ added: notes, dropped: listOf(count) })),
     owners: maybe(owners),
     watermark: maybe(plain({ time: count, deliveryDeadline: count })),
     sync: flag,
     defersAck: flag,
-  }).map((delta) => ({ ...delta, sync: delta.sync || delta.defersAck })),
+  }).map((delta) => ({
+    ...delta,
+    record: delta.commit && new Uint8Array(recordOf(delta.commit)),
+    // A record that may wait arrives undecoded.
+    commit: delta.after === undefined ? undefined : delta.commit,
+  })),
+  images: plain({
+    term,
+    base: count,
+    position: count,
+    entities: listOf(record<ImageEntity>({ name: text, image: bytes }, { summary })),
+  }),
   synced: plain({ term, position: count }),
   compare: plain({ term, position: count, share: fc.option(count, { nil: undefined }) }),
   "sets-dropped": plain({ term, position: count }),
@@ -287,7 +308,7 @@ const fields: Fields = {
   ),
   refused: record<Omit<MessageOf<"refused">, "type">>(
     { code: fc.constantFrom("settings_mismatch", "same_node", "malformed"), message: text },
-    { rememberedBoot: count },
+    { hint: count },
   ),
   goodbye: plain({ reason: fc.constantFrom("leaving", "duplicate_link", "idle", "closed") }),
   echo: plain({ reply: flag }),
@@ -413,10 +434,15 @@ const fields: Fields = {
   replication: plain({
     from: name,
     to: name,
-    message: record<MessageOf<"replication">["message"]>(
-      { entries: listOf(plain({ partition: count, message: partitionMessage })) },
-      { batch: count, receipt: plain({ batch: count, except: listOf(count) }) },
-    ),
+    message: fc
+      .tuple(
+        plain({
+          entries: listOf(plain({ partition: count, message: partitionMessage })),
+          receipts: listOf(plain({ batch: count, except: listOf(count) })),
+        }),
+        maybe(plain({ batch: count, stamp: count })),
+      )
+      .map(([always, numbered]) => ({ ...always, ...numbered })),
   }),
 };
 

@@ -49,10 +49,6 @@ export class Lines implements RootLines {
     this.#runtime = runtime;
   }
 
-  get isEmpty(): boolean {
-    return this.#waitingCount === 0;
-  }
-
   /** Takes a turn that has to wait, or returns false. */
   hold(turn: Turn): boolean {
     return this.#lines.size > 0 && this.#linesUp(turn);

@@ -96,6 +96,11 @@ export class ClusterClock {
     return Math.max(1, Math.round(this.read(now) * hybridTicksPerMs));
   }
 
+  /** The latest timestamp that this clock has made or observed. */
+  get latest(): HybridTime {
+    return this.#last;
+  }
+
   /** Makes the timestamp of a new local event, later than all earlier timestamps of this clock. */
   stamp(now: number): HybridTime {
     this.#isSynchronized = true;

@@ -11,15 +11,17 @@ import type { Copy } from "./copy.ts";
  * also frees a slice of the expired call records and of the room between packed entities.
  */
 export function passivate(copy: Copy, users: Users, aging: Aging = "all"): number {
-  copy.calls.expire(copy.store.sliceKeys, copy.store);
-  const count = packIdle(copy.store.loadCatalog(), users, aging);
-  copy.history.dropCommitsOfCold();
-  return count;
+  return copy.withoutTail((store, history) => {
+    copy.calls.expire(store.sliceKeys, store);
+    const count = packIdle(store.loadCatalog(), users, aging);
+    history.dropCommitsOfCold();
+    return count;
+  });
 }
 
 /** Packs the least recently used entities until `bytes` are freed, and returns how many were. */
 export function pack(copy: Copy, bytes: number, users?: Users): number {
-  return packLeastUsed(copy.store, bytes, users);
+  return copy.withoutTail((store) => packLeastUsed(store, bytes, users));
 }
 
 /**

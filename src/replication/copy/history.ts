@@ -121,6 +121,13 @@ export class History<E extends ReplicatedEntity<E>> {
     return missed;
   }
 
+  /** Notes a change. One from a follower's tail may be older than the latest. */
+  touched(change: Touched): void {
+    const { latest } = this;
+    const isOlder = latest?.touchedIn === change.touchedIn && latest.touchedAt > change.touchedAt;
+    if (!isOlder) this.latest = change;
+  }
+
   /** Forgets everything before a full image. */
   restart({ synced, position }: StreamPosition): void {
     this.#recent = undefined;
@@ -149,7 +156,7 @@ export class History<E extends ReplicatedEntity<E>> {
 
   /** Notes that an image has replaced an entity, and was stored without being decoded. */
   noteImage({ name, image }: ImageEntity, touched: Touched): void {
-    this.latest = touched;
+    this.touched(touched);
     this.dropCommits(name);
     // Without decoding a large image, we must assume that it holds tables.
     const bytes = byteCountOf(image);

@@ -1,6 +1,7 @@
 /** Takes images of a copy that are read gradually, and decides whether an image fits a copy. */
 import { sameTerm } from "../../model/term.ts";
 import type {
+  Note,
   Commit,
   CopyImage,
   ImageEntity,
@@ -23,7 +24,7 @@ export interface SavedPart {
 
 /**
  * Takes a point-in-time view of a primary's newest state, including the log, which lasts until it
- * is released. It costs a pass over the log.
+ * is released. Notes are put into their entities (rule 39). It costs a pass over the log and the notes.
  * @param grew called with the bytes that the view retains as the copy changes
  */
 export function freeze<E extends ReplicatedEntity<E>>(
@@ -37,7 +38,16 @@ export function freeze<E extends ReplicatedEntity<E>>(
   const frozen = store.loadCatalog().freeze({ grew, isCurrent });
   const ahead = new Map(copy.log().map(({ commit, slot }) => [commit.entity, slot]));
   for (const [name, slot] of ahead) frozen.set(name, slot.newest);
+  for (const [name, notes] of copy.notes.bySubject)
+    frozen.set(name, withNotes(ahead.get(name)?.newest ?? store.loadBriefly(name), notes));
   return frozen;
+}
+
+export function withNotes<E extends ReplicatedEntity<E>>(
+  entity: E | undefined,
+  notes: readonly Note[] | undefined,
+): E | undefined {
+  return notes === undefined ? entity : entity?.withNotes(notes.map(({ bytes }) => bytes));
 }
 
 /** Adds saved state to the copy of a partition that has not begun to serve (rule 19). */

@@ -6,6 +6,7 @@ import type { Term } from "../../model/term.ts";
 import type {
   Commit,
   CopyImage,
+  NoteChanges,
   Watermark,
   Owners,
   StreamPosition,
@@ -33,6 +34,9 @@ export type JournalEntry =
        */
       readonly committed: number;
       readonly commit: Commit | undefined;
+      /** The encoded commit, if it is at hand. It then stands for `commit`, which may be missing. */
+      readonly record?: Uint8Array | undefined;
+      readonly notes?: NoteChanges | undefined;
       readonly owners: Owners | undefined;
       readonly watermark: Watermark | undefined;
     }

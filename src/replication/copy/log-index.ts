@@ -19,9 +19,13 @@ export class LogIndex {
     this.#position = copy.position;
     this.#committed = copy.committed;
     const log = copy.log();
+    const noted = copy.notes.bySubject;
     for (const [index, entry] of log.entries()) {
       const { commit, position } = entry;
-      const sharesPosition = areJoined(entry, log[index - 1]) || areJoined(entry, log[index + 1]);
+      const sharesPosition =
+        noted.has(commit.entity) ||
+        areJoined(entry, log[index - 1]) ||
+        areJoined(entry, log[index + 1]);
       const commits = this.#byEntity.get(commit.entity) ?? [];
       commits.push({ commit, at: { synced: copy.synced, position }, sharesPosition });
       this.#byEntity.set(commit.entity, commits);

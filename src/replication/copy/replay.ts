@@ -41,7 +41,10 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   }
 
   take(entry: ReplayedEntry): void {
-    if (entry.type === "position") this.#held.push(entry);
+    if (entry.type === "position") {
+      this.#held.push(entry);
+      if (entry.notes !== undefined) this.copy?.notes.change(entry.notes);
+    }
     if ("committed" in entry) this.#applyCommitted(entry.committed);
     const mayWait = entry.type === "position" || entry.type === "evicted";
     if (!mayWait || this.copy?.isReplaying !== true) this.#applyHeld();

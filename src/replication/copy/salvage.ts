@@ -7,7 +7,7 @@ import { sameTerm } from "../../model/term.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { addCommit, type Copy } from "./copy.ts";
-import { freeze } from "./images.ts";
+import { freeze, withNotes } from "./images.ts";
 import type { Fork } from "./fork.ts";
 import type { FrozenCopy } from "../keys/frozen-copy.ts";
 import { LogIndex } from "./log-index.ts";
@@ -70,12 +70,13 @@ export class Salvage<E extends ReplicatedEntity<E>> {
     const copy = this.#copy;
     const frozen = freeze(copy, grew);
     const log = new LogIndex(copy);
+    const notes = copy.notes.bySubject;
     const ahead = new Set([
       ...copy.log().map(({ commit }) => commit.entity),
       ...this.#forkedNames(),
     ]);
     for (const name of wanted ?? ahead)
-      if (ahead.has(name)) frozen.set(name, this.#newest(name, log));
+      if (ahead.has(name)) frozen.set(name, withNotes(this.#newest(name, log), notes.get(name)));
     return frozen;
   }
 

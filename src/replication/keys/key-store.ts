@@ -335,6 +335,18 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return this.reader.image(name);
   }
 
+  /** The committed state of an entity without tables, as a follower can store it without decoding it. */
+  ship(name: EntityName): ImageEntity | undefined {
+    const entity = this.peek(name)?.committed;
+    if (entity === undefined) {
+      const image = this.image(name);
+      return image && { name, image: bytesOf(image), summary: this.knownSummary(name) };
+    }
+    if (!entity.mayBePacked) return { name, image: entity.encode(), summary: undefined };
+    const { bytes, summary } = entity.pack(false);
+    return { name, image: bytes, summary };
+  }
+
   /** The images of those of the named entities that have a committed state. */
   images(names: readonly EntityName[]): ImageEntity[] {
     const images = [];
@@ -396,7 +408,9 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   /** Stores a new image of an entity, and returns its record. */
   #encode(entity: E, touched: Touched): number {
-    const top = this.#records.putImage({ version: ++this.#lastVersion, ...entity.pack() }, touched);
+    // The hash of a cold key would later take a read from the disk.
+    const packed = entity.pack(this.#ports.cold !== undefined);
+    const top = this.#records.putImage({ version: ++this.#lastVersion, ...packed }, touched);
     const isSmall = this.#records.byteCount(top) <= plainBytesMax;
     if (!(isSmall && entity.hasOneCommit && entity.isPlain)) this.rebuildCount += 1;
     return top;

@@ -218,13 +218,19 @@ export class PackedStore {
   /** The entity's `stateHash` at a watermark, if the record tells it. */
   stateHash(offset: number, watermark: number): number | undefined {
     const summary = this.summary(offset);
-    if (summary !== undefined && watermark >= summary.hashFrom) return summary.hash;
+    if (summary !== undefined && watermark >= summary.hashFrom)
+      return Number.isNaN(summary.hash) ? undefined : summary.hash;
     const ownBytes = this.#arena.getUint8(offset + at.summaryLength) - interimBytes;
     if (ownBytes !== shortSummaryBytes && ownBytes !== summaryBytes) return undefined;
     const start = this.#summaryStart(offset) + ownBytes;
     return watermark <= this.#arena.getFloat64(start + 8)
       ? this.#arena.getFloat64(start)
       : undefined;
+  }
+
+  /** Fills in the hash of a summary that lacked it. */
+  setHash(offset: number, hash: number): void {
+    this.#writeSummary(offset, { ...this.summary(offset)!, hash });
   }
 
   /** The version of the entity up to this record; 0 if its base is no image. */

@@ -66,9 +66,10 @@ export class RecordReader<E extends ReplicatedEntity<E>> {
     if (known !== undefined) return known;
     const entity = this.load(name, entry);
     const interim = { hash: entity.stateHash(watermark), until: entity.nextCallExpiry(watermark) };
-    const isCold = this.#records.is(this.#records.base(entry), flags.cold);
-    const summary = isCold ? this.#records.summary(entry) : undefined;
-    if (summary)
+    const summary = this.#records.summary(entry);
+    if (summary === undefined) return interim.hash;
+    if (watermark >= summary.hashFrom) this.#records.setHash(entry, interim.hash);
+    else if (this.#records.is(this.#records.base(entry), flags.cold))
       this.#entries.update(name, (records) => records.summarize(entry, summary, interim));
     return interim.hash;
   }

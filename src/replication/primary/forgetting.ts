@@ -31,11 +31,12 @@ export function reap(
   const { writer } = leadership;
   const old: EntityName[] = [];
   const countMax = Math.min(limits.sliceKeys, Math.max(limits.reaped, copy.keys.size / 4));
+  const noted = copy.notes.bySubject;
   const woken = wakeDeleted(copy, deletedBefore, countMax);
   for (const [name, slot] of new Map([...copy.keys.loadCatalog().awake.ended(), ...woken])) {
     if (old.length >= countMax) break;
     const entity = deletedIn(slot, deletedBefore);
-    if (entity === undefined || isBusy(name)) continue;
+    if (entity === undefined || isBusy(name) || noted.has(name)) continue;
     if (entity.mayComeAgain(copy.calls.committed)) {
       copy.calls.isAwaited = true;
       continue;

@@ -42,6 +42,7 @@ export function beginLeadership(
     flow: s.options.flow,
     disk: s.disk,
     sliceKeys: s.sliceKeys,
+    tailBytesMin: s.options.tailBytesMin,
   });
   s.leadership = leadership;
   s.handover = new Handover(leadership, copy, { now, giver, gaveAwayAt: s.gaveAwayAt });

@@ -217,7 +217,9 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
     const request = sendRequestOf(turn, values, { functionName, key, operation }, input);
     checkFailedRoom(turn, functionName);
     try {
-      turn.draft!.send(request, turn.request.metadata.outbox ? relayRoom : outboxRoom);
+      const { address, metadata } = turn.request;
+      const logged = this.#services.loggedSends?.(address);
+      turn.draft!.send(request, metadata.outbox ? relayRoom : outboxRoom, logged);
     } catch (error) {
       throw turn.passOnRefusedWrite(error);
     }

@@ -6,8 +6,10 @@ import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
 import type { JournalEntry } from "../../replication/copy/journal.ts";
-import type { CopyImage } from "../../wire/replication-messages.ts";
-import { commit, copy, entities, log, optional, owners, term, watermark } from "./entry-fields.ts";
+import { readNoteChanges, writeNoteChanges } from "../../wire/notes.ts";
+import { readCommit, writeCommit } from "../../wire/record.ts";
+import type { CopyImage, NoteChanges } from "../../wire/replication-messages.ts";
+import { copy, entities, log, optional, owners, term, watermark } from "./entry-fields.ts";
 
 /** The format tag in the first byte of every journal entry. */
 const format = 1;
@@ -31,9 +33,11 @@ export type ImagePart =
   | { readonly type: "last" };
 
 const entryTags = { position: 1, image: 2, begin: 3, "sets-dropped": 4, dropped: 5, promised: 6 };
+/** Stands before a position or an image, with the notes that the one changes or the other holds. */
+const notesTag = 7;
 const partTags = { first: 1, middle: 2, last: 3 };
 
-const commitIfAny = optional(commit);
+const commitIfAny = optional({ write: writeCommit, read: readCommit });
 const ownersIfAny = optional(owners);
 const termIfAny = optional(term);
 const watermarkIfAny = optional(watermark);
@@ -90,11 +94,20 @@ export function decodePart(record: Uint8Array): ImagePart | undefined {
 }
 
 function writeEntry(entry: PlainEntry): void {
+  const notes = notesOf(entry);
+  if (notes !== undefined) {
+    to.u8(notesTag);
+    writeNoteChanges(to, notes);
+  }
   to.u8(entryTags[entry.type]);
   switch (entry.type) {
     case "position":
       to.varint(entry.committed);
-      commitIfAny.write(to, entry.commit);
+      if (entry.record === undefined) commitIfAny.write(to, entry.commit);
+      else {
+        to.u8(1);
+        to.raw(entry.record);
+      }
       ownersIfAny.write(to, entry.owners);
       return watermarkIfAny.write(to, entry.watermark);
     case "image":
@@ -113,9 +126,27 @@ function writeEntry(entry: PlainEntry): void {
   }
 }
 
+function notesOf(entry: PlainEntry): NoteChanges | undefined {
+  if (entry.type === "position") return entry.notes;
+  const added = entry.type === "image" ? entry.image.notes : [];
+  return added.length === 0 ? undefined : { added, dropped: [] };
+}
+
+function readWithNotes(from: ByteReader): PlainEntry {
+  const { added: views, dropped } = readNoteChanges(from);
+  // A view would keep a whole batch of the log in memory.
+  const added = views.map(({ id, bytes }) => ({ id, bytes: bytes.slice() }));
+  const entry = readEntry(from);
+  if (entry.type === "position") return { ...entry, notes: { added, dropped } };
+  if (entry.type === "image") return { ...entry, image: { ...entry.image, notes: added } };
+  throw new MalformedBytes("has notes before an entry that takes none");
+}
+
 function readEntry(from: ByteReader): PlainEntry {
   const tag = from.u8();
   switch (tag) {
+    case notesTag:
+      return readWithNotes(from);
     case entryTags.position:
       return {
         type: "position",

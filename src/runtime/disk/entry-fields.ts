@@ -8,9 +8,8 @@ import { MalformedBytes } from "../../codec/malformed.ts";
 import { chunksOf, lengthOf, type Chunked } from "../../model/chunked.ts";
 import { bytesOf } from "../../model/cold-image.ts";
 import type { Term } from "../../model/term.ts";
+import { readPart, writePart } from "../../wire/record.ts";
 import type {
-  Commit,
-  CommitKind,
   CopyImage,
   ImageBasis,
   ImageEntity,
@@ -79,55 +78,6 @@ export const term: Stored<Term> = {
   read: (from) => ({ number: from.varint(), process: processId.read(from) }),
 };
 
-/** The kinds of commit, indexed by their number on the disk. `undefined` is an ordinary commit. */
-const kinds: readonly (CommitKind | undefined)[] = [
-  undefined,
-  "begin",
-  "whole",
-  "reap",
-  "transaction",
-  "missed",
-  "continued",
-];
-
-const plainCommit: Stored<Commit> = {
-  write(to, value) {
-    to.string(value.entity);
-    to.varint(value.writer);
-    to.varint(value.sequence);
-    if (value.chunks === undefined) to.bytes(value.delta);
-    else writeChunks(to, value.chunks);
-    to.u8(kinds.indexOf(value.kind));
-  },
-  read(from) {
-    const read = {
-      entity: readText(from),
-      writer: from.varint(),
-      sequence: from.varint(),
-      delta: from.bytes(),
-    };
-    const code = from.u8();
-    if (code === 0) return read;
-    const kind = kinds[code];
-    if (kind === undefined) throw new MalformedBytes("has a commit of an unknown kind");
-    return { ...read, kind };
-  },
-};
-
-const parts = list(plainCommit);
-
-/** A commit that may be a transaction, which its parts follow. */
-export const commit: Stored<Commit> = {
-  write(to, value) {
-    plainCommit.write(to, value);
-    if (value.parts !== undefined) parts.write(to, value.parts);
-  },
-  read(from) {
-    const read = plainCommit.read(from);
-    return read.kind === "transaction" ? { ...read, parts: parts.read(from) } : read;
-  },
-};
-
 const previousOwners = list<PreviousOwners>({
   write(to, value) {
     processes.write(to, value.processes);
@@ -173,9 +123,9 @@ export const entities = list<ImageEntity>({
 export const log = list<LogEntry>({
   write(to, value) {
     to.varint(value.position);
-    plainCommit.write(to, value.commit);
+    writePart(to, value.commit);
   },
-  read: (from) => ({ position: from.varint(), commit: plainCommit.read(from) }),
+  read: (from) => ({ position: from.varint(), commit: readPart(from) }),
 });
 
 const basis = optional<ImageBasis>({
@@ -187,6 +137,7 @@ const basis = optional<ImageBasis>({
   read: (from) => ({ synced: term.read(from), position: from.varint(), committed: from.varint() }),
 });
 
+/** A copy without its notes, which stand before its entry. */
 export const copy: Stored<CopyImage> = {
   write(to, value) {
     to.string(value.genesis);
@@ -211,6 +162,7 @@ export const copy: Stored<CopyImage> = {
     watermark: { ...watermark.read(from), position: from.varint() },
     entities: entities.read(from),
     log: log.read(from),
+    notes: [],
     from: basis.read(from),
   }),
 };

@@ -17,18 +17,24 @@ import type { Chore, Housekeeping } from "../scheduler/housekeeping.ts";
 import { isDeliberate } from "../turns/deliberate-refusal.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
 import type { Turns } from "../turns/turns.ts";
-import type { DeliveryDispatcher, DeliveryDispatcherOptions } from "./delivery-dispatcher.ts";
+import type { DeliveryDispatcherOptions } from "./delivery-dispatcher.ts";
 import { retryDelayMs } from "./redelivery.ts";
 import type { Sender } from "./sender.ts";
-import type { SettledSends } from "./settled-sends.ts";
 
 /** A call that has taken effect, or that its target has refused for good. */
 export class Answered {
+  readonly sender: Sender;
   readonly entry: OutboxEntry;
   readonly target: EntityName;
   readonly error: LatticeError | undefined;
 
-  constructor(entry: OutboxEntry, target: EntityName, error: LatticeError | undefined) {
+  constructor(
+    sender: Sender,
+    entry: OutboxEntry,
+    target: EntityName,
+    error: LatticeError | undefined,
+  ) {
+    this.sender = sender;
     this.entry = entry;
     this.target = target;
     this.error = error;
@@ -42,8 +48,8 @@ export interface ConfirmationServices extends Pick<DeliveryDispatcherOptions, "p
   readonly turns: Turns;
   readonly addresses: AddressCache;
   readonly housekeeping: Housekeeping;
-  readonly dispatcher: DeliveryDispatcher;
-  readonly settled: SettledSends;
+  /** Reports a call that cannot arrive again: its last attempt is over, and a majority holds its removal. */
+  readonly settle: (call: Answered) => void;
   /** Called when a sender has nothing left to deliver or to confirm. */
   readonly onEmpty: (sender: Sender) => void;
 }
@@ -108,7 +114,7 @@ export class Confirmations implements Chore {
     while (this.#carriedCount > 0 && !sender.pending.has(this.#over[0]!.entry)) {
       this.#carriedCount -= 1;
       this.#hasMoved = true;
-      this.#settle(this.#over.shift()!);
+      this.#services.settle(this.#over.shift()!);
     }
   }
 
@@ -176,22 +182,12 @@ export class Confirmations implements Chore {
       this.#failedAttempts = 0;
       const ownerCount = partitions.replica(partition)?.owners?.processes.length;
       if (outcome.copies >= majority(ownerCount ?? Infinity))
-        for (const call of over) this.#settle(call);
+        for (const call of over) this.#services.settle(call);
     } else {
       this.#failedAttempts += 1;
       this.#over = [...over.filter(({ entry }) => pending.has(entry)), ...this.#over];
     }
     this.#goOn();
-  }
-
-  /** Reports a call that cannot arrive again: its last attempt is over, and a majority holds its removal. */
-  #settle({ entry, target }: Answered): void {
-    const sender = this.#sender;
-    const { partitions, dispatcher, settled } = this.#services;
-    const replica = partitions.replica(sender.partition);
-    if (replica?.serving !== "primary") return;
-    const until = dispatcher.endOf(entry, replica.deliveryDeadline);
-    settled.note(target, { caller: sender.callerOf(entry.writer), below: entry.number + 1, until });
   }
 
   #goOn(): void {

@@ -27,6 +27,7 @@ import { deliveryWindowMs } from "../turns/retention.ts";
 import { endOfFirst, unanswered, type BatchAnswer } from "./batch-messages.ts";
 import type { BatchServices } from "./batch-run.ts";
 import type { Delivery, RemoteServices } from "./delivery.ts";
+import { LoggedSend } from "./logged-sends.ts";
 import type { Sender } from "./sender.ts";
 
 /** An attempt's timeout is the target function's `deadlineMs`, plus this allowance for waiting. */
@@ -123,8 +124,10 @@ export class DeliveryDispatcher {
     const endsAt = this.endOf(first, replica.committedDeliveryDeadline);
     const name = { caller: sender.callerOf(writer), number, path: "", endsAt };
     delivery.metadata = metadataOfSend(name, first, safeguardsOf(delivery, replica));
-    // All of the writer's calls below this number have left the committed outbox.
-    delivery.settled = Math.min(number, sender.pending.firstOf(writer)?.number ?? 0);
+    // All of the writer's calls below this number have left the log and the committed outbox.
+    const { pending, logged } = sender;
+    const firstPending = pending.count === 0 ? undefined : pending.firstOf(writer);
+    delivery.settled = Math.min(number, firstPending?.number ?? Infinity, logged.firstNumber);
     delivery.retry = delivery.attempt > 1 || delivery.isInDoubt || writer !== replica.writer;
     delivery.timeoutMs = this.#timeoutOf(delivery);
   }
@@ -201,6 +204,7 @@ function unavailable(why: string): BatchAnswer {
 function isOver(delivery: Delivery, sender: Sender, replica: Replica<Entity>): boolean {
   const call = delivery.calls[0]!;
   if (delivery.attempt === 1 && call.writer === replica.writer) return false;
+  if (call instanceof LoggedSend && call.stage !== "moved") return false;
   // A packed sender is not woken, or a wave of retries could fill the memory with cold keys.
   const isUnchanged = replica.summary(sender.name)?.digest === sender.digest;
   const newest = isUnchanged ? sender.pending : replica.tip(sender.name, false)?.outbox.pending;

@@ -43,7 +43,7 @@ export class Lane<S extends Sender = Sender> {
    * that is being retried travels alone.
    */
   next(): readonly OutboxEntry[] | undefined {
-    const first = this.#waiting.findIndex((entry) => this.sender.pending.has(entry));
+    const first = this.#waiting.findIndex((entry) => this.sender.holds(entry));
     if (first < 0) return undefined;
     this.#remove(first);
     this.attempt += 1;
@@ -80,7 +80,7 @@ export class Lane<S extends Sender = Sender> {
       const entry = this.#waiting[at]!;
       bytes += sendBytes(entry);
       const fits = bytes <= batchBytesMax && entry.writer === first.writer;
-      if (!fits || !this.sender.pending.has(entry)) return at;
+      if (!fits || !this.sender.holds(entry)) return at;
     }
     return most;
   }

@@ -34,7 +34,8 @@ const lateSlicesMax = 4;
 
 /** The bytes to charge for opening a key. An awake key is free. */
 export function wakeCost(replica: Replica<Entity>, name: EntityName): number {
-  return replica.peek(name) === undefined ? wakeBytes + replica.storedBytes(name) : 0;
+  const bytes = replica.sleepingBytes(name);
+  return bytes === undefined ? 0 : wakeBytes + bytes;
 }
 
 export interface MemoryBackpressureOptions {

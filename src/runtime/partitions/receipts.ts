@@ -15,6 +15,7 @@
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 import type { Receipt, ReplicationMessage } from "../../wire/replication-messages.ts";
+import { sizeOf } from "./send-queue.ts";
 
 type Entries = ReplicationMessage["entries"];
 
@@ -26,8 +27,11 @@ interface Batch {
 }
 
 const noEntries: Entries = [];
+const noReceipts: readonly Receipt[] = [];
 /** If a process sends no receipt for this long, its open batches may have been lost. */
 export const underWayMsMax = 10_000;
+/** A large batch gets more time, as if its link carried only this many bytes in a millisecond. */
+const thinLinkBytesPerMs = 16;
 
 /** Whether a batch holds pieces of a long message. Those are never mixed with other messages. */
 export function arePieces(entries: Entries): boolean {
@@ -48,17 +52,17 @@ export class OpenBatches {
   }
 
   /**
-   * Builds a replication message from `entries`. If they include a delta or a piece, the batch is numbered and
-   * kept until the receiver acknowledges it.
+   * Returns the number under which a batch is kept until the receiver acknowledges it. Only a batch with
+   * a delta or a piece gets one.
    */
-  open(to: ProcessId, entries: Entries): ReplicationMessage {
+  open(to: ProcessId, entries: Entries): number | undefined {
     if (!arePieces(entries) && !entries.some(({ message }) => message.type === "delta"))
-      return { entries };
+      return undefined;
     const batch = { number: ++this.#count, entries, awaitedAt: this.#clock.now() };
     const open = this.#open.get(to);
     if (open === undefined) this.#open.set(to, [batch]);
     else open.push(batch);
-    return { entries, batch: batch.number };
+    return batch.number;
   }
 
   /**
@@ -80,7 +84,11 @@ export class OpenBatches {
    */
   isUnderWay(to: ProcessId, partition: PartitionId): boolean {
     const open = this.#open.get(to) ?? [];
-    if (this.#clock.now() >= (open[0]?.awaitedAt ?? -Infinity) + underWayMsMax) return false;
+    const [first] = open;
+    if (first === undefined) return false;
+    const bytes = first.entries.reduce((sum, { message }) => sum + sizeOf(message), 0);
+    const dueAt = first.awaitedAt + underWayMsMax + bytes / thinLinkBytesPerMs;
+    if (this.#clock.now() >= dueAt) return false;
     return open.some(({ entries }) => entries.some((entry) => entry.partition === partition));
   }
 
@@ -92,42 +100,46 @@ export class OpenBatches {
 /** A receipt waits at most this long, so that a slow disk does not hold up watchers. */
 export const deferredMsMax = 20;
 
-/** The receipts that this process owes. Those for one process always leave in order. */
+interface Owed {
+  readonly receipts: Receipt[];
+  /** Ends the wait, if the first receipt was deferred. */
+  readonly timer: Timer | undefined;
+}
+
+/** The receipts that this process owes. They leave in order, with the next message to their process. */
 export class OwedReceipts {
   readonly #timers: Pick<Timers, "after">;
-  readonly #send: (to: ProcessId, message: ReplicationMessage) => void;
-  readonly #deferred = new Map<ProcessId, { receipts: Receipt[]; timer: Timer }>();
+  readonly #flushSoon: (to: ProcessId) => void;
+  readonly #owed = new Map<ProcessId, Owed>();
 
-  constructor(
-    timers: Pick<Timers, "after">,
-    send: (to: ProcessId, message: ReplicationMessage) => void,
-  ) {
+  /** @param flushSoon has a message sent to a process in this round of the event loop */
+  constructor(timers: Pick<Timers, "after">, flushSoon: (to: ProcessId) => void) {
     this.#timers = timers;
-    this.#send = send;
+    this.#flushSoon = flushSoon;
   }
 
-  /** Sends a receipt now, after those that were deferred. */
   send(to: ProcessId, receipt: Receipt): void {
-    this.release(to);
-    this.#send(to, { entries: [], receipt });
+    if (this.#owed.get(to)?.receipts.push(receipt) === undefined)
+      this.#owed.set(to, { receipts: [receipt], timer: undefined });
+    this.#flushSoon(to);
   }
 
   defer(to: ProcessId, receipt: Receipt): void {
-    if (this.#deferred.get(to)?.receipts.push(receipt) !== undefined) return;
+    if (this.#owed.get(to)?.receipts.push(receipt) !== undefined) return;
     const timer = this.#timers.after(deferredMsMax, () => this.release(to));
-    this.#deferred.set(to, { receipts: [receipt], timer });
+    this.#owed.set(to, { receipts: [receipt], timer });
   }
 
-  /** Sends the receipts that were deferred for a process. */
+  /** Stops deferring the receipts for a process. */
   release(to: ProcessId): void {
-    const receipts = this.#deferred.get(to)?.receipts;
-    if (receipts === undefined) return;
-    this.drop(to);
-    for (const receipt of receipts) this.#send(to, { entries: [], receipt });
+    if (this.#owed.has(to)) this.#flushSoon(to);
   }
 
-  drop(process: ProcessId): void {
-    this.#deferred.get(process)?.timer.cancel();
-    this.#deferred.delete(process);
+  /** Removes and returns the receipts for a process. */
+  take(to: ProcessId): readonly Receipt[] {
+    const owed = this.#owed.get(to);
+    this.#owed.delete(to);
+    owed?.timer?.cancel();
+    return owed?.receipts ?? noReceipts;
   }
 }

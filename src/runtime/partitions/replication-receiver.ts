@@ -3,25 +3,19 @@
  * replication (`replication/steady.ts`): either a batch of deltas, which is acknowledged with one
  * receipt (`receipts.ts`), or the receipt for a batch that this process sent. Other messages go to
  * their replicas one by one.
- *
- * Each entry of a batch concerns a different partition and entity, so CPU cache misses would
- * dominate its cost. So each load is done for a group of entries before the next, and their waits
- * overlap ("group prefetching": Chen, Ailamaki, Gibbons, Mowry, ICDE 2004).
  */
 import type { Chunked } from "../../model/chunked.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import { Arrivals } from "../../replication/keys/arrivals.ts";
-import type { Slot } from "../../replication/keys/slot.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Replica } from "../../replication/replica.ts";
-import type { Delta } from "../../replication/steady.ts";
 import { limits } from "../../replication/timing.ts";
-import { stampOf } from "../../state/encoding/delta-stamp.ts";
 import { Entity } from "../../state/entity.ts";
 import type {
   Commit,
+  Delta,
   PartitionMessage,
   Receipt,
   ReplicationMessage,
@@ -30,8 +24,6 @@ import { deltaBytesOf } from "../../wire/transaction.ts";
 import { wakeCost } from "./memory-backpressure.ts";
 import { ImageAssembly } from "./image-pieces.ts";
 import { arePieces, type OpenBatches, type OwedReceipts } from "./receipts.ts";
-
-const groupSize = 16;
 
 type Entries = ReplicationMessage["entries"];
 
@@ -52,24 +44,19 @@ export interface ReplicationReceiverOptions {
   /** Counts the work of applying a commit (`memory-backpressure.ts`). */
   charge?(bytes: number): void;
   /** Called when this node, as a follower, has accepted a delta for the partition. */
-  followed(partition: PartitionId): void;
+  followed(partition: PartitionId, isApplied: boolean): void;
   /** Called when a piece of a long message has arrived, and more are to come. */
   receivedPiece?(partition: PartitionId): void;
   /** Called when a process has confirmed a batch of pieces. */
   confirmedPieces?(by: ProcessId): void;
   failed(partition: PartitionId, error: unknown): void;
-  /** Called with the newest timestamp among the commits of a received message. */
+  /** Called with the latest timestamp of a process that has sent commits. */
   stamped(from: ProcessId, time: HybridTime): void;
 }
 
 export class ReplicationReceiver {
   readonly #options: ReplicationReceiverOptions;
   readonly #images: ImageAssembly;
-  readonly #slots: (Slot<Entity> | undefined)[] = new Array<undefined>(groupSize).fill(undefined);
-  /**
-   * A meaningless sum of the prefetched values, which keeps the compiler from removing the reads.
-   */
-  sum = 0;
 
   constructor(options: ReplicationReceiverOptions) {
     this.#options = options;
@@ -77,25 +64,26 @@ export class ReplicationReceiver {
     this.#images = new ImageAssembly(summarize, { sliceKeys, create: () => new Arrivals(Entity) });
   }
 
-  receive(from: ProcessId, { entries, batch, receipt }: ReplicationMessage, now: number): void {
-    if (receipt !== undefined) this.#takeReceipt(from, receipt, now);
+  receive(from: ProcessId, message: ReplicationMessage, now: number): void {
+    const { entries, batch, stamp = 0, receipts = [] } = message;
+    for (const receipt of receipts) this.#takeReceipt(from, receipt, now);
     const except: number[] = [];
-    let latest: HybridTime = 0;
+    let keptBytes = 0;
     for (let index = 0; index < entries.length; index++) {
-      if (index % groupSize === 0) this.#prefetchEntities(entries, index);
       const entry = entries[index]!;
-      const { partition, message } = entry;
-      if (message.type === "delta") {
-        latest = Math.max(latest, timeOf(message));
-        this.#charge(partition, message.commit);
-        if (batch !== undefined && this.#follow(from, partition, message)) continue;
+      const { partition, message: delta } = entry;
+      if (delta.type === "delta") {
+        if (delta.commit === undefined) keptBytes += delta.record?.length ?? 0;
+        else this.#charge(partition, delta.commit);
+        if (batch !== undefined && this.#follow(from, partition, delta)) continue;
         except.push(index);
       }
       if (partition < this.#options.replicas.length) this.#take(from, entry, now);
     }
+    if (keptBytes > 0) this.#options.charge?.(keptBytes);
     if (batch !== undefined) this.#acknowledge(from, entries, { batch, except });
     else if (entries.length > 0) this.#options.receipts.release(from);
-    if (latest > 0) this.#options.stamped(from, latest);
+    if (stamp > 0) this.#options.stamped(from, stamp);
   }
 
   /** Discards the partly received partition snapshots from a process whose link has broken. */
@@ -115,9 +103,9 @@ export class ReplicationReceiver {
     else this.#options.deliver(from, entry.partition, whole, now);
   }
 
-  #charge(partition: PartitionId, commit: Commit | undefined): void {
+  #charge(partition: PartitionId, commit: Commit): void {
     const replica = this.#options.replicas[partition];
-    if (replica === undefined || commit === undefined) return;
+    if (replica === undefined) return;
     if (commit.parts === undefined) {
       this.#options.charge?.(deltaBytesOf(commit) + wakeCost(replica, commit.entity));
     } else for (const part of commit.parts) this.#charge(partition, part);
@@ -131,7 +119,7 @@ export class ReplicationReceiver {
       // error.
       return false;
     }
-    this.#options.followed(partition);
+    this.#options.followed(partition, delta.after !== undefined);
     return true;
   }
 
@@ -141,7 +129,6 @@ export class ReplicationReceiver {
     if (arePieces(entries)) return this.#options.confirmedPieces?.(from);
     let skipped = 0;
     for (let index = 0; index < entries.length; index++) {
-      if (index % groupSize === 0) this.#prefetchPartitions(entries, index);
       const { partition, message } = entries[index]!;
       if (skipped < except.length && except[skipped] === index) skipped += 1;
       else if (message.type === "delta") {
@@ -153,43 +140,10 @@ export class ReplicationReceiver {
       }
     }
   }
-
-  #prefetchPartitions(entries: Entries, start: number): void {
-    const { replicas } = this.#options;
-    const end = Math.min(entries.length, start + groupSize);
-    let sum = 0;
-    for (let at = start; at < end; at++) sum += replicas[entries[at]!.partition]?.prefetch() ?? 0;
-    this.sum = sum;
-  }
-
-  #prefetchEntities(entries: Entries, start: number): void {
-    const count = Math.min(entries.length - start, groupSize);
-    if (count === 1) return;
-    this.#prefetchPartitions(entries, start);
-    const slots = this.#slots;
-    for (let at = 0; at < count; at++) slots[at] = this.#slotOf(entries[start + at]!);
-    let sum = 0;
-    for (let at = 0; at < count; at++) sum += slots[at]?.committed?.incarnation ?? 0;
-    for (let at = 0; at < count; at++) sum += slots[at]?.committed?.prefetch() ?? 0;
-    slots.fill(undefined);
-    this.sum = sum;
-  }
-
-  #slotOf({ partition, message }: Entries[number]): Slot<Entity> | undefined {
-    const name = message.type === "delta" ? message.commit?.entity : undefined;
-    return name === undefined ? undefined : this.#options.replicas[partition]?.peek(name);
-  }
 }
 
 function defersAck({ message }: Entries[number]): boolean {
   return message.type === "delta" && message.defersAck;
-}
-
-function timeOf({ commit }: Delta): HybridTime {
-  if (commit?.parts !== undefined)
-    return Math.max(...commit.parts.map(({ delta }) => stampOf(delta)));
-  // A whole entity carries old timestamps, which say nothing about the sender's clock.
-  return commit === undefined || commit.kind === "whole" ? 0 : stampOf(commit.delta);
 }
 
 function summarize(name: EntityName, image: Chunked): EntitySummary | undefined {

@@ -41,12 +41,15 @@ const streamTypes: ReadonlySet<Held["message"]["type"]> = new Set([
   "snapshot",
   "copy",
   "delta",
+  "images",
   "committed",
 ]);
 
 export class SendQueue {
   /** Whether the link's send buffer was full at the last check. */
   isFull = false;
+  /** Whether the process waits for receipts, which any message carries. */
+  isOwed = false;
   /** How long the next snapshot has waited for a receiver that is behind. */
   pausedMs = 0;
   /** The timer that checks again whether waiting pieces may leave. */
@@ -207,7 +210,11 @@ function isTransfer(item: Held): item is Transfer {
 export function sizeOf(message: OutgoingEntry["message"]): number {
   switch (message.type) {
     case "delta":
+      if (message.record !== undefined)
+        return entryBytes + message.record.length + (message.notes?.added[0]?.bytes.length ?? 0);
       return entryBytes + (message.commit === undefined ? 0 : deltaBytesOf(message.commit));
+    case "images":
+      return entryBytes + imageBytes({ entities: message.entities, log: [] });
     case "snapshot":
     case "copy":
       return entryBytes + imageBytes(message.copy);

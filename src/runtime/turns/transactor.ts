@@ -30,7 +30,6 @@ export interface Transactor {
 
 /** Begins the roots of one partition one after another. */
 export interface RootLines {
-  readonly isEmpty: boolean;
   /** Takes a turn that has to wait, or returns false. */
   hold(turn: Turn): boolean;
   /** Notes a root whose handler has begun. */

@@ -156,7 +156,10 @@ export class TurnAnswers {
   #commit(turn: Turn, change: Change): void {
     const acks = this.#commitAcks(turn);
     if (Array.isArray(change)) this.#hooks.transactor!.joinedKeys.commit(turn, change, acks);
-    else this.#services.store.commit(turn.request.address, change, acks, turn);
+    else {
+      const commit = this.#hooks.sendLog?.take(turn, change) ?? change;
+      this.#services.store.commit(turn.request.address, commit, acks, turn);
+    }
   }
 
   /** Answers a turn once enough copies hold what it wrote or read, or the outcome is unknown. */

@@ -6,6 +6,7 @@ import type { NodePlatform } from "../../platform/platform.ts";
 import { upkeepDefault, type Upkeep } from "../../state/draft.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { Calls, Moves, Store } from "./ports.ts";
+import type { SendLogPort } from "./send-log-port.ts";
 
 export interface TurnServices {
   readonly registry: Registry;
@@ -13,6 +14,7 @@ export interface TurnServices {
   readonly calls: Calls;
   /** Returns what takes the place of `calls` for watched queries, if a feature provides that. */
   readonly watchedCalls?: () => Calls | undefined;
+  readonly loggedSends?: SendLogPort["loadOf"];
   readonly values: ValueCodec;
   readonly platform: Omit<NodePlatform, "loopDelay">;
   readonly settings: TurnSettings;

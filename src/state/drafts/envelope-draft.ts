@@ -20,7 +20,9 @@ import {
   sendBytes,
   sendsMax,
   sendsPerCommitMax,
+  type OutboxEntry,
   type OutboxFill,
+  type SendLoad,
 } from "../envelope/outbox.ts";
 import type { FailedSend, SendFailure } from "../envelope/parked-sends.ts";
 import { hasSpareRoom } from "../envelope/spare-room.ts";
@@ -29,6 +31,8 @@ import type { Scope } from "./scope.ts";
 import type { SendId, SendRequest } from "../envelope/send.ts";
 import type { Value } from "../../model/value.ts";
 import { ledgerChange } from "../envelope/ledger.ts";
+
+const noLoad: SendLoad = { count: 0, bytes: 0 };
 
 export class EnvelopeDraft {
   readonly emitted: StoredEvent[] = [];
@@ -77,14 +81,17 @@ export class EnvelopeDraft {
     });
   }
 
-  send(request: SendRequest, room = outboxRoom): void {
+  send(request: SendRequest, room = outboxRoom, logged = noLoad): void {
     const bytes = this.#sendBytes + sendBytes(request);
     const { outbox } = this.#scope.entity;
-    const waiting = { count: this.#placesTaken(request), bytes: outbox.bytes };
+    const waiting = {
+      count: this.#placesTaken(request) + logged.count,
+      bytes: outbox.bytes + logged.bytes,
+    };
     const before = outbox.beforeTransaction;
     const deliverable = before && {
-      count: this.#placesTaken(request, before),
-      bytes: before.bytes,
+      count: this.#placesTaken(request, before) + logged.count,
+      bytes: before.bytes + logged.bytes,
     };
     const sent = { count: this.#sends + 1, bytes };
     const full = checkOutboxRoom(sent, waiting, deliverable ?? waiting, room);
@@ -100,6 +107,10 @@ export class EnvelopeDraft {
     this.#add(sendOperation(index, request));
     this.#sendBytes += sendBytes(request);
     return sequence * sendsPerCommitMax + index;
+  }
+
+  moveIn(entries: readonly OutboxEntry[]): void {
+    this.#add({ type: "outbox", entries, failed: [], isMove: true });
   }
 
   confirm(ids: readonly SendId[]): void {

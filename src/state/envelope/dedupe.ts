@@ -120,13 +120,6 @@ export class DedupeTable {
   }
 
   /**
-   * Loads this object into the CPU cache by reading fields across it. The result has no meaning.
-   */
-  prefetch(): number {
-    return this.#bytes + this.#number + this.#shortTail;
-  }
-
-  /**
    * Looks up whether a call has already run. `settled` is the acknowledgement sent with the call.
    */
   lookup(caller: string, call: Omit<CallName, "caller">, settled: Settled): DedupeLookup {

@@ -4,10 +4,19 @@
  */
 import { MalformedBytes } from "../../codec/malformed.ts";
 import { chunksOf, lengthOf, type Chunked } from "../../model/chunked.ts";
+import {
+  readSummary,
+  summaryBytes,
+  writeSummary,
+  type EntitySummary,
+} from "../../model/entity-summary.ts";
 import { bytesOf } from "../../model/cold-image.ts";
 import type { Term } from "../../model/term.ts";
+import { readNoteChanges, writeNoteChanges } from "../notes.ts";
+import { commitBytesMin, commitIn, readPart, recordOf, writePart } from "../record.ts";
 import { entityBytesMax } from "./call-codec.ts";
 import {
+  absent,
   bool,
   float,
   list,
@@ -24,7 +33,6 @@ import {
 import type { Message } from "../messages.ts";
 import type {
   Commit,
-  CommitKind,
   ForkOrigin,
   CopyImage,
   ImageEntity,
@@ -35,6 +43,7 @@ import type {
   Owners,
   PartitionMessage,
   PreviousOwners,
+  Receipt,
   ReplicationMessage,
   Standing,
   StreamPosition,
@@ -64,17 +73,6 @@ const term: Field<Term> = {
   },
 };
 
-/** The kinds of commit, indexed by their number on the wire. `undefined` is an ordinary commit. */
-const kinds: readonly (CommitKind | undefined)[] = [
-  undefined,
-  "begin",
-  "whole",
-  "reap",
-  "transaction",
-  "missed",
-  "continued",
-];
-
 /** The codec of bytes that may be in chunks. They are read as one view into the input. */
 const chunked: Field<Chunked> = {
   bytesMin: 1,
@@ -86,32 +84,10 @@ const chunked: Field<Chunked> = {
 };
 
 const commit: Field<Commit> = {
-  bytesMin: 5,
-  write(to, value) {
-    entity.write(to, value.entity);
-    to.bytes.varint(value.writer);
-    to.bytes.varint(value.sequence);
-    if (value.chunks === undefined) to.bytes.bytes(value.delta);
-    else chunked.write(to, value.chunks);
-    to.bytes.u8(value.kind === undefined ? 0 : kinds.indexOf(value.kind));
-  },
-  read(from) {
-    const { bytes } = from;
-    const read = {
-      entity: bytes.string(entityBytesMax),
-      writer: bytes.varint(),
-      sequence: bytes.varint(),
-      delta: bytes.bytes(),
-    };
-    const code = bytes.u8();
-    if (code === 0) return read;
-    const kind = kinds[code];
-    if (kind === undefined) throw new MalformedBytes("has a commit of an unknown kind");
-    return { ...read, kind };
-  },
+  bytesMin: commitBytesMin,
+  write: (to, value) => writePart(to.bytes, value),
+  read: (from) => readPart(from.bytes),
 };
-
-const commits = list(commit, itemsMax);
 
 const forkOrigin = optional(struct<ForkOrigin>({ first: varint, previous: varint }));
 
@@ -128,22 +104,6 @@ const forkedCommit: Field<Commit> = {
     if (origin === undefined) return read;
     if (origin.first % 2 === 1) throw new MalformedBytes("has an entity that begins deleted");
     return { ...read, origin };
-  },
-};
-
-/**
- * The codec of a commit that may be a transaction. Its parts are plain commits, so transactions do
- * not nest.
- */
-const commitOrTransaction: Field<Commit> = {
-  bytesMin: commit.bytesMin,
-  write(to, value) {
-    commit.write(to, value);
-    if (value.parts !== undefined) commits.write(to, value.parts);
-  },
-  read(from) {
-    const read = commit.read(from);
-    return read.kind === "transaction" ? { ...read, parts: commits.read(from) } : read;
   },
 };
 
@@ -188,6 +148,11 @@ const copy: Field<CopyImage> = struct<Omit<CopyImage, "bulk">>({
   watermark: struct<WatermarkEntry>({ time: varint, deliveryDeadline: varint, position: varint }),
   entities,
   log,
+  notes: {
+    bytesMin: 2,
+    write: (to, added) => writeNoteChanges(to.bytes, { added, dropped: [] }),
+    read: (from) => readNoteChanges(from.bytes).added,
+  },
   from: optional(struct<ImageBasis>({ synced: term, position: varint, committed: varint })),
 });
 
@@ -199,40 +164,84 @@ const mergedCommit = struct<MergedCommit>({ entity, writer: varint, sequence: va
 type Content = NonNullable<Extract<PartitionMessage, { readonly type: "digest" }>["content"]>;
 const content = struct<Content>({ share: varint, sum: float });
 
-const commitIfAny = optional(commitOrTransaction);
-const ownersIfAny = optional(owners);
-const watermarkIfAny = optional(watermark);
+/** The bits that tell what a delta holds, and what it asks for. */
+const has = {
+  record: 1,
+  after: 2,
+  owners: 4,
+  watermark: 8,
+  sync: 16,
+  defersAck: 32,
+  notes: 64,
+} as const;
 
 const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
-  bytesMin: 8,
+  bytesMin: 5,
   write(to, value) {
+    const { bytes } = to;
+    const record = value.record ?? (value.commit && recordOf(value.commit));
     term.write(to, value.term);
-    to.bytes.varint(value.position);
-    to.bytes.varint(value.committed);
-    commitIfAny.write(to, value.commit);
-    ownersIfAny.write(to, value.owners);
-    watermarkIfAny.write(to, value.watermark);
-    to.bytes.u8(value.defersAck ? 2 : Number(value.sync));
+    bytes.varint(value.position);
+    bytes.varint(value.committed);
+    bytes.u8(
+      (record === undefined ? 0 : has.record) |
+        (value.after === undefined ? 0 : has.after) |
+        (value.owners === undefined ? 0 : has.owners) |
+        (value.watermark === undefined ? 0 : has.watermark) |
+        (value.notes === undefined ? 0 : has.notes) |
+        (value.sync ? has.sync : 0) |
+        (value.defersAck ? has.defersAck : 0),
+    );
+    if (record !== undefined) bytes.bytes(record);
+    if (value.after !== undefined) bytes.varint(value.after);
+    if (value.notes !== undefined) writeNoteChanges(bytes, value.notes);
+    if (value.owners !== undefined) owners.write(to, value.owners);
+    if (value.watermark !== undefined) watermark.write(to, value.watermark);
   },
   read(from) {
-    const read = {
-      type: "delta" as const,
-      term: term.read(from),
-      position: from.bytes.varint(),
-      committed: from.bytes.varint(),
-      commit: commitIfAny.read(from),
-      owners: ownersIfAny.read(from),
-      watermark: watermarkIfAny.read(from),
-      sync: false,
-      defersAck: false,
+    const { bytes } = from;
+    const ofTerm = term.read(from);
+    const position = bytes.varint();
+    const committed = bytes.varint();
+    const bits = bytes.u8();
+    if (bits >= 2 * has.notes) throw new MalformedBytes("has a delta with an unknown part");
+    const record = bits & has.record ? bytes.bytes() : undefined;
+    const after = bits & has.after ? bytes.varint() : undefined;
+    return {
+      type: "delta",
+      term: ofTerm,
+      position,
+      committed,
+      commit: record === undefined || after === undefined ? undefined : commitIn(record),
+      record,
+      after,
+      notes: bits & has.notes ? readNoteChanges(bytes) : undefined,
+      owners: bits & has.owners ? owners.read(from) : undefined,
+      watermark: bits & has.watermark ? watermark.read(from) : undefined,
+      sync: (bits & has.sync) !== 0,
+      defersAck: (bits & has.defersAck) !== 0,
     };
-    const reports = from.bytes.u8();
-    if (reports > 2) throw new MalformedBytes("has a delta that asks for an unknown report");
-    read.sync = reports > 0;
-    read.defersAck = reports === 2;
-    return read;
   },
 };
+
+const summaryView = new DataView(new ArrayBuffer(summaryBytes));
+const summaryArray = new Uint8Array(summaryView.buffer);
+const summary: Field<EntitySummary> = {
+  bytesMin: summaryBytes,
+  write(to, value) {
+    writeSummary(summaryView, 0, value);
+    to.bytes.raw(summaryArray);
+  },
+  read(from) {
+    summaryArray.set(from.bytes.raw(summaryBytes));
+    return readSummary(summaryView, 0);
+  },
+};
+
+const shipped = list(
+  struct<ImageEntity>({ name: entity, image, summary: absent(summary) }),
+  itemsMax,
+);
 
 /** Builds the codec of a message in which a follower reports a position: `ack` or `synced`. */
 function progress<T extends string>(type: T): Field<{ type: T; term: Term; position: number }> {
@@ -285,6 +294,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   "sets-dropped": { code: 20, fields: { term, position: varint } },
   compare: { code: 21, fields: { term, position: varint, share: optional(varint) } },
   kept: { code: 22, fields: { term, position: varint } },
+  images: { code: 23, fields: { term, base: varint, position: varint, entities: shipped } },
   piece: {
     code: 18,
     fields: {
@@ -297,7 +307,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   },
 });
 
-const except = list(varint, itemsMax);
+const receipts = list(struct<Receipt>({ batch: varint, except: list(varint, itemsMax) }), itemsMax);
 
 const entry: Field<ReplicationMessage["entries"][number]> = {
   bytesMin: 2,
@@ -315,16 +325,16 @@ type Addressed = Extract<Message, { readonly type: "replication" }>;
 /** Writes a batch of replication messages. It is written by hand, as every commit takes four. */
 export function writeReplication(to: Outgoing, addressed: Addressed): void {
   const { bytes, names } = to;
-  const { batch, receipt } = addressed.message;
+  const { batch, stamp = 0 } = addressed.message;
   names.write(bytes, addressed.from);
   names.write(bytes, addressed.to);
   entries.write(to, addressed.message.entries);
   bool.write(to, batch !== undefined);
-  if (batch !== undefined) bytes.varint(batch);
-  bool.write(to, receipt !== undefined);
-  if (receipt === undefined) return;
-  bytes.varint(receipt.batch);
-  except.write(to, receipt.except);
+  if (batch !== undefined) {
+    bytes.varint(batch);
+    bytes.varint(stamp);
+  }
+  receipts.write(to, addressed.message.receipts ?? []);
 }
 
 export function readReplication(from: Incoming): Addressed {
@@ -332,8 +342,11 @@ export function readReplication(from: Incoming): Addressed {
   const sender = names.read(bytes);
   const receiver = names.read(bytes);
   const message: Writable<ReplicationMessage> = { entries: entries.read(from) };
-  if (bool.read(from)) message.batch = bytes.varint();
-  if (bool.read(from)) message.receipt = { batch: bytes.varint(), except: except.read(from) };
+  if (bool.read(from)) {
+    message.batch = bytes.varint();
+    message.stamp = bytes.varint();
+  }
+  message.receipts = receipts.read(from);
   return { type: "replication", from: sender, to: receiver, message };
 }
 

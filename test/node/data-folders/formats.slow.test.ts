@@ -1,14 +1,14 @@
 /** What older versions wrote down, opened by this one. */
 import assert from "node:assert/strict";
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, test, type TestContext } from "node:test";
-import { gunzipSync } from "node:zlib";
 import { crdt, defineFunction, LatticeError, type Functions } from "latticework";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
+import { copySample } from "./copy-sample.ts";
 import { searcherOf } from "../../../src/client/searcher.ts";
 import { searchFeature } from "../../../src/features/search/feature.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
@@ -252,13 +252,7 @@ describe("the samples", { concurrency: 8 }, () => {
 async function open(t: TestContext, from: string, functions: Functions): Promise<LatticeNode[]> {
   const folder = await mkdtemp(path.join(tmpdir(), "data-folders-"));
   t.after(() => rm(folder, { recursive: true }));
-  await cp(path.join(import.meta.dirname, from), folder, { recursive: true });
-  for (const name of await readdir(folder, { recursive: true })) {
-    if (!name.endsWith(".gz")) continue;
-    const file = path.join(folder, name);
-    await writeFile(file.slice(0, -".gz".length), gunzipSync(await readFile(file)));
-    await rm(file);
-  }
+  await copySample(path.join(import.meta.dirname, from), folder);
   const nodes: LatticeNode[] = [];
   t.after(() => Promise.all(nodes.map((node) => node.leave())));
   const start = async (id: string, join: readonly string[]): Promise<string> => {

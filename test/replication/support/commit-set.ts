@@ -73,6 +73,7 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
   readonly isPlain = false;
   readonly hasOneCommit = false;
   readonly byteSize = 0;
+  readonly shippedBytes = 0;
   readonly stateBytes = 0;
   readonly tableBytes = 0;
 
@@ -137,6 +138,10 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
 
   get hasEnded(): boolean {
     return this.incarnation % 2 === 1;
+  }
+
+  withNotes(): CommitSet {
+    return this.clone();
   }
 
   clone(): CommitSet {

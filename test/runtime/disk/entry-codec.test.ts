@@ -20,6 +20,10 @@ const event = fc.oneof(
   fc.constant({ type: "owners" } as const),
   fc.constant({ type: "watermark" } as const),
   fc.constant({ type: "barrier" } as const),
+  fc.record({
+    type: fc.constant("notes" as const),
+    dropped: fc.array(fc.nat(9), { maxLength: 3 }),
+  }),
   fc.constant({ type: "term" } as const),
   fc.constant({ type: "image" } as const),
 );
@@ -54,7 +58,10 @@ test("the replay of a journal is the copy that wrote it, whatever had happened",
         } else if (now.type === "watermark")
           copy.appendWatermark({ time: copy.position, deliveryDeadline: 9 });
         else if (now.type === "barrier") copy.appendBarrier();
-        else if (now.type === "term") {
+        else if (now.type === "notes") {
+          const added = [{ id: copy.notes.nextId, bytes: Uint8Array.of(copy.position) }];
+          copy.appendBarrier({ added, dropped: now.dropped });
+        } else if (now.type === "term") {
           number++;
           copy.inherit({ number, process: "a#1" }, { ...copy.owners, position: 0 });
         } else write({ type: "image", image: copy.image(undefined), promised: first });
@@ -62,7 +69,10 @@ test("the replay of a journal is the copy that wrote it, whatever had happened",
       const replay = new Replay(commitSets);
       decodeEntries(new Uint8Array(Buffer.concat(bytes)), (entry) => replay.take(entry));
       const again = replay.copy!;
-      assert.deepEqual([again.at, again.owners], [copy.at, copy.owners]);
+      assert.deepEqual(
+        [again.at, again.owners, again.notes.all],
+        [copy.at, copy.owners, copy.notes.all],
+      );
       // What was known to be committed last is told by what comes next.
       again.advance(copy.committed, []);
       assert.deepEqual([again.committed, again.digest()], [copy.committed, copy.digest()]);

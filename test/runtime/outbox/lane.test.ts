@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Lane } from "../../../src/runtime/outbox/lane.ts";
+import { LoggedSends } from "../../../src/runtime/outbox/logged-sends.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
 import type { OutboxEntry } from "../../../src/state/envelope/outbox.ts";
 import { SendSet } from "../../../src/state/envelope/send-set.ts";
@@ -15,6 +16,8 @@ function laneOf(calls: readonly Partial<OutboxEntry>[], discarded = 0) {
     digest: 0,
     isDropped: false,
     callerOf: () => "till",
+    logged: new LoggedSends(),
+    holds: (call: OutboxEntry): boolean => sender.pending.has(call),
   };
   const lane = new Lane(sender, new EntityAddress("ledger", "all", 0));
   const send = { functionName: "ledger", key: "all", operation: "book", input: new Uint8Array() };

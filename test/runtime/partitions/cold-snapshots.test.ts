@@ -31,7 +31,7 @@ class Sender {
   readonly outgoing = new ReplicationSender({
     timers: this.time.timers,
     roomFor: () => (this.#room > 0 ? "room" : "full"),
-    send: (_to, { entries }) => {
+    send: (_to, entries) => {
       this.#room -= 1;
       this.sent.push(...entries);
       if (this.confirms) this.time.timers.defer(() => this.outgoing.confirmed(peer));

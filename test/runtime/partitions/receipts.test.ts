@@ -12,12 +12,21 @@ import {
 } from "../../../src/runtime/partitions/receipts.ts";
 import type { Entity } from "../../../src/state/entity.ts";
 import type { ReplicationMessage } from "../../../src/wire/replication-messages.ts";
+import { delta as deltaOfSize } from "./support/messages.ts";
 
 const term = { number: 1, process: "a#1" };
 
 function delta(partition: number, defersAck = false): ReplicationMessage["entries"][number] {
   const commit = { entity: "cart/ann", writer: 1, sequence: 1, delta: new Uint8Array(0) };
-  const rest = { owners: undefined, watermark: undefined, sync: defersAck, defersAck };
+  const rest = {
+    record: undefined,
+    after: 0,
+    notes: undefined,
+    owners: undefined,
+    watermark: undefined,
+    sync: defersAck,
+    defersAck,
+  };
   const position = 10 + partition;
   return { partition, message: { type: "delta", term, position, committed: 0, commit, ...rest } };
 }
@@ -31,33 +40,39 @@ function stage(isWritable = true) {
   const sent: ReplicationMessage[] = [];
   const batches = new OpenBatches({ now: () => 0 });
   const replicas = [0, 1, 2, 3].map((partition) => ({
-    prefetch: () => 0,
-    peek: () => undefined,
+    sleepingBytes: () => undefined,
     follow: () => (partition === 2 ? assert.fail("unreadable") : partition !== 1),
     acknowledged: (from: string, { position }: { position: number }) => {
       log.push(`${from} holds ${position}`);
       return [];
     },
   }));
+  const receipts = new OwedReceipts(time.timers, (to) => {
+    sent.push({ entries: [], receipts: receipts.take(to) });
+  });
+  const send = (entries: ReplicationMessage["entries"]) => ({
+    entries,
+    batch: batches.open("b#1", entries),
+  });
   const receiver = new ReplicationReceiver({
     replicas: replicas as unknown as Replica<Entity>[],
     batches,
     deliver: (_from, partition, { type }) => log.push(`${type} ${partition}`),
     followed: (partition) => log.push(`followed ${partition}`),
-    receipts: new OwedReceipts(time.timers, (_to, message) => sent.push(message)),
+    receipts,
     disk: { isWritable },
     perform: (_partition, effects) => assert.deepEqual(effects, []),
     failed: (_partition, error) => assert.ifError(error),
     confirmedPieces: (by) => log.push(`${by} confirms pieces`),
     stamped: () => undefined,
   });
-  return { time, log, sent, batches, receiver };
+  return { time, log, sent, batches, receiver, send };
 }
 
 test("a receipt acknowledges the deltas that were followed, and leaves the others to their replicas", () => {
   const [primary, follower] = [stage(), stage()];
   const entries = [delta(0), delta(1), handover, delta(2), delta(3)];
-  follower.receiver.receive("a#1", primary.batches.open("b#1", entries), 0);
+  follower.receiver.receive("a#1", primary.send(entries), 0);
   assert.deepEqual(follower.log, ["followed 0", "delta 1", "handover 0", "delta 2", "followed 3"]);
   assert.equal(follower.sent.length, 1);
   primary.receiver.receive("b#1", follower.sent[0]!, 0);
@@ -68,16 +83,16 @@ test("a batch of pieces gets a receipt too", () => {
   const [primary, follower] = [stage(), stage()];
   const message = { type: "piece", image: 0, index: 0, entities: [], log: [] } as const;
   const entries = [{ partition: 0, message: { ...message, rest: undefined } }];
-  follower.receiver.receive("a#1", primary.batches.open("b#1", entries), 0);
+  follower.receiver.receive("a#1", primary.send(entries), 0);
   primary.receiver.receive("b#1", follower.sent[0]!, 0);
   assert.deepEqual(primary.log, ["b#1 confirms pieces"]);
 });
 
 test("a receipt says nothing of a batch that was lost, of another process, or of an earlier link", () => {
   const { batches, receiver, log } = stage();
-  const receiptFor = ({ batch = 0 }: ReplicationMessage) => ({
+  const receiptFor = (batch = 0) => ({
     entries: [],
-    receipt: { batch, except: [] },
+    receipts: [{ batch, except: [] }],
   });
   const lost = batches.open("b#1", [delta(0)]);
   const arrived = batches.open("b#1", [delta(3)]);
@@ -100,7 +115,8 @@ test("entries without a batch number get no receipt", () => {
 
 test("a receipt waits while all answers wait for disks, and no longer than its limit", async () => {
   const { receiver, sent, time } = stage();
-  const receipted = () => sent.splice(0).map(({ receipt }) => receipt!.batch);
+  const receipted = () =>
+    sent.splice(0).flatMap(({ receipts }) => receipts!.map(({ batch }) => batch));
   const receive = (batch: number, ...entries: ReplicationMessage["entries"]) =>
     receiver.receive("a#1", { entries, batch }, 0);
   receive(1, delta(0, true));
@@ -132,9 +148,19 @@ test("a batch is under way while receipts keep coming, and may be lost once they
   const underWay = () => [0, 1, 2].filter((partition) => batches.isUnderWay("b#1", partition));
   now += underWayMsMax - 1;
   assert.deepEqual(underWay(), [0, 1]);
-  batches.close("b#1", first.batch!);
+  batches.close("b#1", first!);
   now += underWayMsMax - 1;
   assert.deepEqual(underWay(), [1]);
-  now += 1;
+  now += 100;
   assert.deepEqual(underWay(), []);
+});
+
+test("a large batch is under way for as long as a thin link needs for it", () => {
+  let now = 0;
+  const batches = new OpenBatches({ now: () => now });
+  batches.open("b#1", [{ partition: 0, message: deltaOfSize(600_000) }]);
+  now += 4 * underWayMsMax;
+  assert.equal(batches.isUnderWay("b#1", 0), true);
+  now += underWayMsMax;
+  assert.equal(batches.isUnderWay("b#1", 0), false);
 });

@@ -34,7 +34,7 @@ function makeStage(): Stage {
       timers: time.timers,
       failed: assert.ifError,
       roomFor: () => stage.room,
-      send: (_to, { entries }) => {
+      send: (_to, entries) => {
         const partitions = entries.map(({ partition }) => partition);
         if (partitions.some((partition) => stage.tooLarge.has(partition))) {
           return new LatticeError("too_large", "too large");

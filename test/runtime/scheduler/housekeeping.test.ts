@@ -30,7 +30,7 @@ test("a delivered send that waits for its removal is not shown or discarded as p
   await time.sleep(periodMs - (parts.clusterNow() % periodMs) + 10);
   await done(client.get("item", "a").tell("b"));
   await time.sleep(50);
-  assert.equal(parts.outbox.depth, 1);
+  assert.equal(parts.outbox.isIdle, false);
   assert.equal(node.status().outboxDepth, 0);
   assert.equal(pendingWorkOf(parts, "item/a").sendCount, 0);
   assert.equal(await done(parts.caller.change("item/a", discardPendingOperation, "item")), 0);

@@ -26,7 +26,7 @@ const needs: readonly Need[] = [
   [(s) => s.editCount > 0, /edit/],
   [(s) => s.hasText, /^texts-/],
   [(s) => s.buggify.historyBytes !== undefined, /^texts-|^arrived-|^unsaved-/],
-  [(s) => s.backupCount > 0, /^backups-|^restore/],
+  [(s) => s.backupCount > 0, /^backups-|^restore|^frozen-/],
   [(s) => s.taskCount > 0, /steps|^tasks-/],
   [(s) => s.transactionBurstCount > 0, /transaction/],
   [
@@ -54,7 +54,9 @@ const needs: readonly Need[] = [
   [(s) => s.loss !== undefined && s.bucket === undefined, /^lost-/],
   [(s) => s.hasDisks && s.loss?.returns === "after", /^lost-owners/],
   [(s) => s.coldKeys, /^folding-/],
-  [(s) => s.lostShare > 0.04, /^digest-|^receipts-/],
+  [(s) => !s.coldKeys && s.replicas <= 3, /-tail$|^shipments-|-own-records$/],
+  [(s) => s.weights.send > 0 && s.bucket === undefined && s.serveShare < 1, /notes/],
+  [(s) => s.lostShare > 0.04, /^digest-|^receipts-|^shipments-/],
   // A follower needs a digest to learn of a commit only if there are five owners, and no later call to its partition.
   [(s) => s.replicas === 5 && s.partitionCount === 16, /^digest-/],
   [(s) => s.serveShare > 0 && s.unprotectedShare > 0, /^texts-/],

@@ -21,7 +21,7 @@ export class Searched {
   }
 
   has(functionName: string): boolean {
-    return this.#ageMsOf(functionName) < searchedMs;
+    return this.#times.size > 0 && this.#ageMsOf(functionName) < searchedMs;
   }
 
   /** Notes a search on this node, and returns whether the other nodes should hear of it. */

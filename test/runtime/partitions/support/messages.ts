@@ -14,6 +14,9 @@ export function delta(bytes: number): PartitionMessage {
     position: 1,
     committed: 1,
     commit: { entity: "ledger/k", writer: 1, sequence: 1, delta: new Uint8Array(bytes) },
+    record: undefined,
+    after: 0,
+    notes: undefined,
     owners: undefined,
     watermark: undefined,
     sync: false,
@@ -35,6 +38,7 @@ export function snapshotOf(
     watermark: { time: 0, deliveryDeadline: 0, position: 0 },
     entities,
     log,
+    notes: [],
     from: undefined,
   };
   return { type: "snapshot", term, copy };

@@ -1,0 +1,30 @@
+/** Notes as bytes (rule 39 of `replication/README.md`). Journals hold the same bytes, so this is a stored format. */
+import { ByteReader } from "../codec/byte-reader.ts";
+import type { ByteWriter } from "../codec/byte-writer.ts";
+import type { EntityName } from "../model/ids.ts";
+import type { Note, NoteChanges } from "./replication-messages.ts";
+
+export function writeNoteChanges(to: ByteWriter, { added, dropped }: NoteChanges): void {
+  to.varint(added.length);
+  for (const { id, bytes } of added) {
+    to.varint(id);
+    to.bytes(bytes);
+  }
+  to.varint(dropped.length);
+  for (const id of dropped) to.varint(id);
+}
+
+/** The bytes of the notes are views of the input. */
+export function readNoteChanges(from: ByteReader): NoteChanges {
+  const added: Note[] = [];
+  for (let left = from.count(Infinity, 2); left > 0; left--)
+    added.push({ id: from.varint(), bytes: from.bytes() });
+  const dropped: number[] = [];
+  for (let left = from.count(Infinity, 1); left > 0; left--) dropped.push(from.varint());
+  return { added, dropped };
+}
+
+/** The entity that a note is about. Every note begins with its name. */
+export function subjectOf({ bytes }: Note): EntityName {
+  return new ByteReader(bytes).string(bytes.length);
+}

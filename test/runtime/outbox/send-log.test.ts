@@ -1,0 +1,100 @@
+/** New sends wait in notes of their partition, and enter their key's outbox only if they must. */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { createTestCluster } from "../../../src/entry/testing.ts";
+import { Outbox } from "../../../src/state/envelope/outbox.ts";
+
+const ledger = defineFunction({
+  state: { count: crdt.counter(), strays: crdt.counter() },
+  handlers: {
+    book({ state, fail }, number: number) {
+      if (number < 0) fail("invalid_argument", "no debts");
+      if (number !== state.count.value) state.strays.add(1);
+      state.count.add(1);
+    },
+    pause: (ctx, ms: number) => ctx.sleep(ms),
+  },
+  queries: { tally: ({ state }) => [state.count.value, state.strays.value] },
+});
+const till = defineFunction({
+  state: { sales: crdt.counter() },
+  handlers: {
+    sell(ctx) {
+      ctx.send(ledger, "all").book(ctx.state.sales.value);
+      ctx.state.sales.add(1);
+    },
+    pause: (ctx, ms: number) => ctx.send(ledger, "all").pause(ms),
+    refund: (ctx) => ctx.send(ledger, "all").book(-1),
+  },
+});
+
+/** A till and a ledger on different nodes, which have disks. */
+async function open(t: TestContext) {
+  const functions = { ledger, till };
+  const cluster = await createTestCluster({ functions, nodes: 3, partitions: 8, dataDir: true });
+  t.after(() => cluster.close());
+  // The first node leads all partitions at first.
+  await cluster.advance(60_000);
+  const target = cluster.primaryOf("ledger", "all");
+  const key = Array.from({ length: 99 }, (_, at) => `k${at}`).find(
+    (each) => cluster.primaryOf("till", each) !== target,
+  )!;
+  const { mock } = t.mock.method(Outbox.prototype, "add");
+  const handle = cluster.client.get("till", key);
+  let soldCount = 0;
+  return {
+    cluster,
+    handle,
+    sender: cluster.primaryOf("till", key),
+    /** Sells without a break, and returns how often any copy has put a send into an outbox meanwhile. */
+    async sellFor(ms: number) {
+      mock.resetCalls();
+      for (const until = cluster.time.now + ms; cluster.time.now < until; soldCount += 4)
+        await Promise.all([handle.sell(), handle.sell(), handle.sell(), handle.sell()]);
+      return mock.callCount();
+    },
+    async expectEachOnceAndInOrder() {
+      await cluster.settled();
+      assert.deepEqual(await cluster.client.get("ledger", "all").tally(), [soldCount, 0]);
+    },
+  };
+}
+
+test("a key that sends at full rate uses its outbox only while its target pauses", async (t) => {
+  const { handle, sellFor, expectEachOnceAndInOrder } = await open(t);
+  assert.equal(await sellFor(2_500), 0);
+  await handle.pause(5_000);
+  assert.ok((await sellFor(7_000)) > 0);
+  assert.equal(await sellFor(2_500), 0);
+  await expectEachOnceAndInOrder();
+});
+
+test("a new primary delivers the sends in the notes that it inherits", async (t) => {
+  const { cluster, handle, sender, sellFor, expectEachOnceAndInOrder } = await open(t);
+  await handle.pause(800);
+  assert.equal(await sellFor(100), 0);
+  cluster.crash(sender);
+  await sellFor(100);
+  await cluster.restart(sender);
+  await expectEachOnceAndInOrder();
+});
+
+test("the sends in notes outlast a crash of all nodes", async (t) => {
+  const { cluster, handle, sellFor, expectEachOnceAndInOrder } = await open(t);
+  await sellFor(100);
+  await handle.pause(800);
+  assert.equal(await sellFor(100), 0);
+  const ids = cluster.nodes.map(({ id }) => id);
+  for (const id of ids) cluster.crash(id);
+  await Promise.all(ids.map((id) => cluster.restart(id)));
+  await expectEachOnceAndInOrder();
+});
+
+test("a refused send is kept as failed work, and those behind it go on", async (t) => {
+  const { cluster, handle, sender, sellFor, expectEachOnceAndInOrder } = await open(t);
+  await handle.refund();
+  await sellFor(100);
+  await expectEachOnceAndInOrder();
+  assert.equal(cluster.node(sender).failedSends().length, 1);
+});
