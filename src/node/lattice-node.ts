@@ -222,7 +222,7 @@ export class LatticeNode {
     this.#rebuild(parts, { ...identity, boot: later });
   }
 
-  /** A node that was given no number of partitions, and has none stored, takes that of the first cluster that it meets. */
+  /** A node that has no cluster, and was given no number of partitions, takes that of the first cluster that it meets. */
   #takesCount(parts: NodeParts, partitionCount: number): boolean {
     if (parts !== this.#parts || this.#isStopped || parts.bootstrap.exists) return false;
     if (!this.#settings.takesOtherCount || !isPartitionCount(partitionCount)) return false;

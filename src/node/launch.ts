@@ -165,7 +165,8 @@ function withStoredCount(
 ): NodeSettings {
   const stored = storedCountOf(disk) ?? bucketCount;
   if (!given.takesOtherCount || stored === undefined) return given;
-  return { ...given, partitionCount: stored, takesOtherCount: false };
+  // A folder's count may yet change, if its node gives up a cluster that it has created.
+  return { ...given, partitionCount: stored, takesOtherCount: bucketCount === undefined };
 }
 
 /** A node that was never admitted to a cluster has no count, and may correct its options. */

@@ -109,7 +109,7 @@ export interface Runtime extends TurnServices {
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain">;
   /** The sends that this node has yet to deliver. */
-  readonly outbox: Pick<OutboxDelivery, "heapBytes" | "unanswered">;
+  readonly outbox: Pick<OutboxDelivery, "heapBytes" | "unanswered" | "gather">;
   readonly memory: Pick<MemoryPressureMonitor, "fullOwner" | "isTight" | "level" | "keptShare">;
   /** Keeps the current images of cold keys readable until the returned function is called. */
   readonly pinLog: () => (() => void) | undefined;

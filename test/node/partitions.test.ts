@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { crdt, defineFunction } from "latticework";
 import { startNode } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { VirtualCluster } from "./support/virtual-cluster.ts";
 
 const counter = defineFunction({
   state: { count: crdt.counter() },
@@ -47,6 +48,19 @@ test("nodes without a number take that of the cluster that they join, and keep i
   }
   for (const node of nodes) await node.leave();
   await assert.rejects(startNode({ ...joining, dataDir, partitions: 256 }), /16 partitions, not/);
+});
+
+test("a member that has lost its folder, and has created a cluster, returns to its own number", async (t) => {
+  const cluster = new VirtualCluster();
+  t.after(() => cluster.end());
+  await cluster.form(["a", "b", "c"], { partitionCount: 16 });
+  cluster.crash("a");
+  for (const other of ["b", "c"]) cluster.network.cut("a", other);
+  const { node } = await cluster.begin("a", { partitionCount: 4, takesOtherCount: true });
+  await cluster.until("it has a cluster", () => node.isReady, 60_000);
+  for (const other of ["b", "c"]) cluster.network.heal("a", other);
+  await cluster.until("it is back", () => node.isReady && cluster.isWhole, 120_000);
+  assert.equal(node.status().partitionCount, 16);
 });
 
 test("a node with another number is told both, and which option to change", async () => {

@@ -205,6 +205,9 @@ test("a replay builds no entity that has one plain commit", () => {
   assert.equal(again.digest(), copy.digest());
 });
 
+/** The hash of a packed key is computed only when a comparison needs it. */
+const withoutHash = (summary: object | undefined) => ({ ...summary, hash: undefined });
+
 test("a replay leaves all to the first who asks about all, and then misses nothing that waits", () => {
   const built: string[] = [];
   const { copy, again, replay } = replayed({
@@ -219,8 +222,8 @@ test("a replay leaves all to the first who asks about all, and then misses nothi
   replay.end();
   assert.deepEqual(built, []);
   assert.deepEqual(
-    [...again.keys.loadCatalog().summaries()],
-    names.map((name) => [name, copy.keys.loadBriefly(name)!.summary()]),
+    [...again.keys.loadCatalog().summaries()].map(([name, each]) => [name, withoutHash(each)]),
+    names.map((name) => [name, withoutHash(copy.keys.loadBriefly(name)!.summary())]),
   );
   assert.equal(again.digest(), copy.digest());
 });
@@ -244,8 +247,8 @@ test("a replay summarizes a small image only if its entity needs background work
     ["counter/b"],
   );
   assert.deepEqual(
-    again.keys.loadCatalog().summary("counter/a"),
-    other.loadEntity("counter/a")!.summary(),
+    withoutHash(again.keys.loadCatalog().summary("counter/a")),
+    withoutHash(other.loadEntity("counter/a")!.summary()),
   );
   assert.equal(again.digest(), other.digest());
 });

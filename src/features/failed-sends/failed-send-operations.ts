@@ -12,7 +12,7 @@ import { sendIdOf } from "../../runtime/outbox/outbox-caller.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { SendId } from "../../state/envelope/send.ts";
+import { isSameSend, type SendId } from "../../state/envelope/send.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import { resend } from "./resend.ts";
@@ -39,16 +39,21 @@ export function forceRedeliver(draft: Draft, turn: Turn, id: unknown): void {
 }
 
 /** Deletes a refused or pending send. An attempt that is under way may still take effect. */
-export function discard(draft: Draft, turn: Turn, id: unknown): void {
+export function discard({ outbox }: Runtime, draft: Draft, turn: Turn, id: unknown): void {
   const parsed = sendIdOf(id);
-  const pending = parsed && draft.outbox.get(parsed);
-  if (pending === undefined) draft.discardFailed(failedSend(draft, turn, id));
-  else draft.confirmSent([pending]);
+  if (parsed !== undefined && draft.outbox.getFailed(parsed) === undefined) {
+    const pending =
+      draft.outbox.get(parsed) ?? outbox.gather(turn).find((send) => isSameSend(send, parsed));
+    if (pending !== undefined) return draft.confirmSent([pending]);
+  }
+  draft.discardFailed(failedSend(draft, turn, id));
 }
 
 /** Creates `discardPendingOperation`. It leaves events and the runtime's own calls alone. */
 export function discardPending({ registry, values, outbox }: Runtime): TurnOperation {
-  return draftOperation(registry, (draft, { request }) => {
+  return draftOperation(registry, (draft, turn) => {
+    const { request } = turn;
+    outbox.gather(turn);
     const target = values.decode(request.input);
     const sends = outbox
       .unanswered(request.address.partition, draft.entity)

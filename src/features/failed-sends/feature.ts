@@ -32,7 +32,9 @@ export const failedSendsFeature = (runtime: Runtime) => {
       [announceOperation]: announce(runtime),
       [redeliverOperation]: failedSendOperation(runtime, redeliver),
       [forceRedeliverOperation]: failedSendOperation(runtime, forceRedeliver),
-      [discardOperation]: intervention(failedSendOperation(runtime, discard)),
+      [discardOperation]: intervention(
+        failedSendOperation(runtime, (...given) => discard(runtime, ...given)),
+      ),
       [discardPendingOperation]: intervention(discardPending(runtime)),
     },
     onCommit: (partition, entity, cause) => {

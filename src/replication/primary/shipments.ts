@@ -77,13 +77,17 @@ export class Shipments<E extends ReplicatedEntity<E>> {
     if (waiting.size === 0) return this.#base;
     const meets = parts?.some((part) => waiting.has(part.entity)) ?? waiting.has(entity);
     // A reaping changes how later entities begin.
-    if (meets || kind === "reap") this.#restart(this.#copy.position, new Map());
+    if (meets || kind === "reap") this.#skip();
     return this.#base;
   }
 
   /** Like `take`, but leaves the tails to be applied if their entities have hardly more than a record each. */
   takeEarly(): Shipment | undefined {
-    if (this.#recordCount >= 2 * this.#waiting.size) return this.take();
+    return this.#recordCount >= 2 * this.#waiting.size ? this.take() : this.#skip();
+  }
+
+  /** Leaves all records so far to be applied. */
+  #skip(): undefined {
     this.#restart(this.#copy.position, new Map());
     return undefined;
   }
@@ -103,6 +107,8 @@ export class Shipments<E extends ReplicatedEntity<E>> {
       if (slot !== undefined) slot.earnedBytes = Math.max(0, slot.earnedBytes - imageBytes);
       entities.push(entity);
       bytes += imageBytes;
+      // So many records were committed at once that the message would hold up all others.
+      if (bytes > 2 * limits.tailBytesMax) return this.#skip();
     }
     if (entities.length === 0) return undefined;
     const left = new Map<EntityName, number>();

@@ -179,7 +179,7 @@ export class Acceptor {
       ? refusal("leaving", "this node is leaving")
       : refuseMismatch(local, message, channel.remoteAddress);
     if (refused !== undefined) {
-      this.#refuse(channel, refused, message.node);
+      this.#refuse(channel, this.#originFirst(refused, message), message.node);
       return undefined;
     }
     const peer = message.node;
@@ -191,6 +191,13 @@ export class Acceptor {
       return undefined;
     }
     return this.#greetNode(channel, message, { peer, kind: message.channel }, leave);
+  }
+
+  /** A node that gives up its own cluster can take another number of partitions, so that is settled first. */
+  #originFirst(refused: RefusedMessage, { node, features }: HelloMessage): RefusedMessage {
+    const ofOrigin =
+      refused.hint === undefined ? undefined : this.#options.refuseOrigin(node!, features);
+    return ofOrigin === undefined || ofOrigin.code === "other_cluster" ? refused : ofOrigin;
   }
 
   /** Completes a node's handshake, and returns the handlers for the channel's further messages. */

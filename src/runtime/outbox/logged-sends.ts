@@ -48,8 +48,8 @@ export class SendNote implements Note {
   readonly writer: WriterId;
   readonly hybridTime: HybridTime;
   readonly sends: LoggedSend[] = [];
-  /** The estimated encoded size of the sends. */
-  byteCount = 0;
+  /** The estimated encoded size of the note. */
+  byteCount: number;
   undeliveredCount = 0;
   /** Whether a round of the housekeeping has found the note already. */
   isOld = false;
@@ -59,6 +59,7 @@ export class SendNote implements Note {
   constructor(id: number, sender: EntityName, made: Pick<OutboxEntry, "writer" | "hybridTime">) {
     this.id = id;
     this.#sender = sender;
+    this.byteCount = sender.length;
     this.writer = made.writer;
     this.hybridTime = made.hybridTime;
   }
@@ -89,7 +90,7 @@ export class LoggedSends {
   bytes = 0;
   /** Whether an earlier primary has left the notes. Nothing is delivered until they are in the outbox. */
   isInherited = false;
-  /** Whether a turn has been asked to move the notes, and its commit is not known to be committed. */
+  /** Whether a turn has been asked to move the notes, and has not ended. */
   isMoving = false;
   /** The open notes, oldest first. */
   #notes: SendNote[] = [];
@@ -169,7 +170,6 @@ export class LoggedSends {
     const move = this.#move;
     if (move === undefined || committed.sequenceOf(move.writer) < move.sequence) return noSends;
     this.#move = undefined;
-    this.isMoving = false;
     const moved = move.notes
       .flatMap(({ sends }) => sends)
       .filter(({ stage }) => stage === "moving");

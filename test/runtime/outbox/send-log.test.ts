@@ -25,6 +25,9 @@ const till = defineFunction({
       ctx.state.sales.add(1);
     },
     pause: (ctx, ms: number) => ctx.send(ledger, "all").pause(ms),
+    flood(ctx, key: string) {
+      for (let at = 0; at < 100; at++) ctx.send(ledger, key).pause(2_000);
+    },
     refund: (ctx) => ctx.send(ledger, "all").book(-1),
   },
 });
@@ -32,7 +35,14 @@ const till = defineFunction({
 /** A till and a ledger on different nodes, which have disks. */
 async function open(t: TestContext) {
   const functions = { ledger, till };
-  const cluster = await createTestCluster({ functions, nodes: 3, partitions: 8, dataDir: true });
+  const auth = () => ({ id: "ops", grants: [{ may: "operate" as const }] });
+  const cluster = await createTestCluster({
+    functions,
+    nodes: 3,
+    partitions: 8,
+    dataDir: true,
+    auth,
+  });
   t.after(() => cluster.close());
   // The first node leads all partitions at first.
   await cluster.advance(60_000);
@@ -46,6 +56,7 @@ async function open(t: TestContext) {
   return {
     cluster,
     handle,
+    key,
     sender: cluster.primaryOf("till", key),
     /** Sells without a break, and returns how often any copy has put a send into an outbox meanwhile. */
     async sellFor(ms: number) {
@@ -97,4 +108,26 @@ test("a refused send is kept as failed work, and those behind it go on", async (
   await sellFor(100);
   await expectEachOnceAndInOrder();
   assert.equal(cluster.node(sender).failedSends().length, 1);
+});
+
+test("an operator can discard sends that are still in notes", async (t) => {
+  const { cluster, handle, key, sender, sellFor } = await open(t);
+  await handle.pause(800);
+  await sellFor(20);
+  const address = `http://localhost/admin/discard/till/${key}?to=ledger`;
+  const headers = { "content-type": "application/json" };
+  const answer = await cluster
+    .node(sender)
+    .fetch(new Request(address, { method: "POST", headers }));
+  assert.equal(answer.status, 200);
+  await cluster.settled();
+  assert.deepEqual(await cluster.client.get("ledger", "all").tally(), [0, 0]);
+});
+
+test("a stuck target fills only its share of the room, wherever its sends are", async (t) => {
+  const { handle } = await open(t);
+  const once = handle.with({ timeoutMs: 100 });
+  const ends = await Promise.allSettled(Array.from({ length: 30 }, () => once.flood("stuck")));
+  assert.equal(ends.filter(({ status }) => status === "fulfilled").length, 10);
+  await once.flood("other");
 });

@@ -65,7 +65,9 @@ test("a node joins the owners of a partition that is always busy", async (t) => 
 
 test("the copies of a partition that is always busy are compared, and only a wrong one is replaced", async (t) => {
   const ids = ["a", "b", "c"];
-  const { replica, keepBusy } = await open(t, ids, 100);
+  const { replica, keepBusy, time } = await open(t, ids, 100);
+  // Otherwise a shipment of images would repair the key.
+  await time.sleep(20_000);
   const [wrong, right] = ids.map(replica).filter(({ role }) => role === "follower");
   const adoptions = t.mock.method(KeyStore.prototype, "handOver");
   const entity = wrong!.committedEntity("tally/0")!;

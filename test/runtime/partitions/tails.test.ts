@@ -172,3 +172,20 @@ test("a follower reports records that do not lead to their image", async (t) => 
   await stage.time.sleep(16_000);
   assert.equal(stage.defectCount(), 2);
 });
+
+test("a burst of commits makes no shipment that would hold up a link", async () => {
+  const stage = await open({ link: { delayMs: () => 20, bytesPerMs: 1_000_000 } });
+  let frameBytesMax = 0;
+  stage.cluster.network.listen((from, to, frame) => {
+    if (stage.ids.includes(from) && stage.ids.includes(to))
+      frameBytesMax = Math.max(frameBytesMax, frame.length);
+  });
+  const get = (at: number) => stage.primary().get<typeof tally>("tally", `k${at}`);
+  const all = <T>(call: (at: number) => Promise<T>) =>
+    stage.time.settled(Promise.all(Array.from({ length: 2_000 }, (_, at) => call(at))));
+  await all((at) => get(at).write("x".repeat(1_500)));
+  await stage.time.sleep(20_000);
+  frameBytesMax = 0;
+  await all((at) => get(at).add());
+  assert.ok(frameBytesMax < 1_000_000, `a frame had ${frameBytesMax} bytes`);
+});
