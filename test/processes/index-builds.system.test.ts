@@ -166,7 +166,7 @@ test("a deploy shows its progress, and outlasts a proxy that cuts it again and a
   await proxy.cut((response) => response.writeHead(504).end("<h1>Gateway Timeout</h1>"));
   await proxy.cut((response) => response.destroy());
   await proxy.cut((response) => response.writeHead(502).end('{"code":502}'));
-  await deploy.said(/building indexes +\d+ %/);
+  await deploy.said(/checking the data +[\d,]+ key/);
   rmSync(project.at("slow"));
   const { stdout, stderr, how } = await deploy.ended;
   assert.match(stdout, /^release 1 \(two.mjs, \w{8}\) runs on 1 node/, stderr);
