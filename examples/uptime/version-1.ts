@@ -5,7 +5,6 @@ import { z } from "zod";
 /** `pingMs` is `null` if the site did not answer. */
 const Check = z.object({ date: z.iso.date(), pingMs: z.number().nullable() });
 
-/** A loose object keeps the columns that later versions add, in case they are rolled back. */
 const Day = z.object({ up: z.int(), down: z.int() });
 
 export const monitor = defineFunction({

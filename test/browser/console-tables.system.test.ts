@@ -110,7 +110,8 @@ test(
     await (
       await project.connect([node])
     )("chat", "a/b")["post"]!();
-    assert.equal((await project.run(["deploy", "strict.mjs", "--node", node.address])).how, 0);
+    const forced = await project.run(["deploy", "strict.mjs", "--force", "--node", node.address]);
+    assert.equal(forced.how, 0);
     const got = await project.run(["state", "get", "chat/a/b", "--node", node.address]);
     assert.match(got.stdout, /"topic": ?"cats"/);
     const { see, press } = await openConsole(project, node);

@@ -45,9 +45,10 @@ test("the uptime monitor's second version is deployed over the rows of the first
   await run("rollback");
   await record("2027-01-05", 10);
   assert.deepEqual(await shop["lastWeek"]!(), [
-    ["2027-01-05", { up: 3, down: 0, fastestMs: 42 }],
+    ["2027-01-05", { up: 3, down: 0 }],
     ["2027-01-04", { up: 0, down: 1 }],
   ]);
+  assert.match(await run("state rows monitor/shop days"), /"fastestMs":42/);
 });
 
 test("the program of the uptime monitor prints what its README shows", async () => {

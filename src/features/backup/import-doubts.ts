@@ -41,7 +41,7 @@ export interface Examination {
 
 interface Circumstances {
   readonly platform: Pick<Platform, "timers">;
-  /** Whether the entry is a row of a table, in which a `null` is always asked for. */
+  /** Whether the entry is a row of a table, in which a `null` or a missing property is always meant. */
   readonly isRow: boolean;
 }
 
@@ -124,7 +124,9 @@ function typeDoubts({ shape }: RegisteredFunction, { fields }: Given, mayBeNull:
     const given = Object.hasOwn(fields, field!) ? fields[field!]! : undefined;
     const places = given === undefined ? [] : typedIn(kind, given, `state.${name}`);
     const problems = places.flatMap(([label, value, initial]) =>
-      value === null && mayBeNull ? [] : (contradiction(label, value, valueTypeOf(initial)) ?? []),
+      mayBeNull && (value ?? null) === null
+        ? []
+        : (contradiction(label, value, valueTypeOf(initial)) ?? []),
     );
     return [...new Set(problems)].map((problem) => ({ problem, advice, field: field! }));
   });
