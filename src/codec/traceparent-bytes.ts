@@ -17,19 +17,25 @@ const template = `00-${"0".repeat(32)}-${"0".repeat(16)}-00`;
 const pairsAt = Array.from(template.matchAll(/00/g), ({ index }) => index);
 const characters = /* @__PURE__ */ Array.from(template, (character) => character.charCodeAt(0));
 const digits = /* @__PURE__ */ Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
+/** The value of each hex digit, by its character code. */
+const digitValues = /* @__PURE__ */ Uint8Array.from({ length: 0x80 }, (_, code) =>
+  digits.indexOf(code),
+);
 
 let writtenText = "";
 const writtenBytes = new Uint8Array(traceparentBytes);
 let readText: string | undefined = undefined;
 const readBytes = /* @__PURE__ */ new Uint8Array(traceparentBytes);
 
-/** Writes a `traceparent` in binary form. It must have passed `isTraceparent`. */
+/** Writes a `traceparent` in binary form. Only its length must be right, because the reader checks the rest. */
 export function writeTraceparent(to: ByteWriter, traceparent: string): void {
   if (traceparent !== writtenText) {
     writtenText = traceparent;
-    let index = 0;
-    for (const at of pairsAt)
-      writtenBytes[index++] = (digitAt(traceparent, at) << 4) | digitAt(traceparent, at + 1);
+    for (let index = 0; index < traceparentBytes; index += 1) {
+      const high = digitValues[traceparent.charCodeAt(pairsAt[index]!) & 0x7f]!;
+      const low = digitValues[traceparent.charCodeAt(pairsAt[index]! + 1) & 0x7f]!;
+      writtenBytes[index] = (high << 4) | low;
+    }
   }
   to.raw(writtenBytes);
 }
@@ -62,10 +68,4 @@ function spell(start: number, end: number): number {
     bits |= byte;
   }
   return bits;
-}
-
-/** The value of a hex digit: "0" to "9" are 0x30 to 0x39, and "a" to "f" are 0x61 to 0x66. */
-function digitAt(text: string, at: number): number {
-  const code = text.charCodeAt(at);
-  return (code & 15) + 9 * (code >> 6);
 }

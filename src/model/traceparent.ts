@@ -26,6 +26,7 @@ export const spanIdDigits = 16;
 const traceIdAt = 3;
 const spanIdAt = traceIdAt + traceIdDigits + 1;
 const flagsAt = spanIdAt + spanIdDigits + 1;
+export const traceparentLength = flagsAt + 2;
 
 /** Whether `text` is a W3C traceparent of version 00; ids of only zeros are invalid. */
 export function isTraceparent(text: unknown): text is string {

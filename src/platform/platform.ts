@@ -41,6 +41,8 @@ export interface Clock {
    * cannot measure it.
    */
   busyMs?(): number;
+  /** A count that rises whenever the event loop accepts a connection. Absent on platforms without servers. */
+  acceptedCount?(): number;
 }
 
 export interface Timer {

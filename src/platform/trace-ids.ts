@@ -6,22 +6,18 @@ import type { Random } from "../model/random.ts";
 import type { TraceIds } from "./platform.ts";
 
 const digitsPerDraw = 8;
-/**
- * A lookup table of "00" to "ff" for formatting trace ids. Speed matters, because almost every
- * handler that makes a call generates such ids.
- */
-const bytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+const digitCodes = /* @__PURE__ */ Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
 
 export function traceIdsFrom(random: Random): TraceIds {
   return {
+    // Almost every handler that makes a call needs ids, and joining their digits would be slow.
     hex(digits) {
-      let id = "";
-      for (let made = 0; made < digits; made += digitsPerDraw) {
-        const drawn = Math.floor(random() * 2 ** 32);
-        id += bytes[drawn >>> 24]! + bytes[(drawn >>> 16) & 255]!;
-        id += bytes[(drawn >>> 8) & 255]! + bytes[drawn & 255]!;
+      const codes = new Array<number>(digits);
+      for (let at = 0, drawn = 0; at < digits; at += 1, drawn <<= 4) {
+        if (at % digitsPerDraw === 0) drawn = (random() * 2 ** 32) | 0;
+        codes[at] = digitCodes[drawn >>> 28]!;
       }
-      return id;
+      return String.fromCharCode(...codes);
     },
   };
 }

@@ -76,11 +76,15 @@ export function onDigest(
   let comparison = underWay(s);
   if (comparison?.expected !== undefined) return;
   if (comparison?.checksum.position !== position) {
-    if (copy.position !== position || copy.logLength > 0 || !catchUpWithTail(s, now)) return;
+    if (!standsAt(copy, position) || !catchUpWithTail(s, now)) return;
     comparison = begin(s, copy, content?.share, now);
   }
   comparison.expected = message;
   stepComparison(s, now);
+}
+
+function standsAt(copy: Copy, position: number): boolean {
+  return copy.position === position && copy.logLength === 0;
 }
 
 /** Sums up one slice. After the last, a primary sends its digest, and a follower judges its copy. */

@@ -90,6 +90,8 @@ export interface ReplicatedEntity<Self> {
   mayComeAgain(watermark: number): boolean;
   /** Whether cloning the entity costs less than applying a commit to it. */
   readonly isCheapToClone: boolean;
+  /** The commits that wait for earlier ones. While there are any, a further commit may be refused. */
+  readonly postponed?: object | undefined;
   clone(): Self;
   /** A clone that holds the open work of these notes itself. */
   withNotes(notes: readonly Uint8Array[]): Self;

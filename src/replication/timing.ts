@@ -104,7 +104,7 @@ export const limits = {
   /** The window grows by this for each entity, because deltas pile up behind a large snapshot. */
   windowBytesPerKey: 32,
   /** The primary ships images when the followers' tails have a size between these two (rule 38). */
-  tailBytesMin: 16 * 1024,
+  tailBytesMin: 32 * 1024,
   tailBytesMax: 256 * 1024,
   /** A follower compares one in this many shipments with its tail. */
   shipmentsPerCheck: 64,

@@ -91,6 +91,8 @@ export interface Commit {
 
 /** A commit on the primary that has just made it. */
 export interface NewCommit extends Commit {
+  /** Whether applying the commit cannot fail, and gives its entity no table or document. */
+  readonly isPlain?: boolean;
   /** The notes that change in the same position. */
   readonly notes?: NoteChanges | undefined;
   /** Is called when the commit has taken its position. */

@@ -22,7 +22,7 @@ class Named implements ReplicatedEntity<Named> {
   readonly hasOneCommit = false;
   readonly byteSize = 0;
   readonly shippedBytes = 0;
-  readonly withNotes = (): Named => this;
+  readonly withNotes = () => this;
   summary(): EntitySummary {
     return { ...blankSummary, digest: this.digest, hash: this.digest };
   }

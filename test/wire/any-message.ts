@@ -1,8 +1,7 @@
-import { blankSummary } from "../../src/model/entity-summary.ts";
-import { recordOf } from "../../src/wire/record.ts";
-import type { ImageEntity } from "../../src/wire/replication-messages.ts";
 /** Arbitrary messages of every type, within what the wire accepts. */
 import * as fc from "fast-check";
+import { blankSummary } from "../../src/model/entity-summary.ts";
+import { recordOf } from "../../src/wire/record.ts";
 import { transactionOf } from "../../src/wire/transaction.ts";
 import type { Acks, OwnReadFrom, WhenSplit } from "../../src/model/acks.ts";
 import { errorCodes } from "../../src/model/error.ts";
@@ -14,6 +13,7 @@ import { replyFlags, type Message, type NodeIdentity } from "../../src/wire/mess
 import type {
   Commit,
   CopyImage,
+  ImageEntity,
   ImagePiece,
   Owners,
   PartitionMessage,

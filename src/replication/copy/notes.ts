@@ -9,28 +9,40 @@ import type { Note, NoteChanges } from "../../wire/replication-messages.ts";
 export class Notes {
   /** An id that no note of this copy has. */
   nextId = 0;
-  readonly #byId = new Map<number, Note>();
+  /** Oldest first. Few are open at a time, and the oldest usually ends first. */
+  #open: Note[] = [];
 
   /** The notes, oldest first. */
   get all(): readonly Note[] {
-    return [...this.#byId.values()];
+    return [...this.#open];
   }
 
   /** The notes of each entity that has any, oldest first. This reads every note. */
   get bySubject(): ReadonlyMap<EntityName, readonly Note[]> {
-    return Map.groupBy(this.#byId.values(), subjectOf);
+    return Map.groupBy(this.#open, subjectOf);
   }
 
   change({ added, dropped }: NoteChanges): void {
-    for (const id of dropped) this.#byId.delete(id);
+    if (dropped.length > 0) this.#drop(dropped);
     for (const note of added) {
-      this.#byId.set(note.id, note);
+      this.#open.push(note);
       this.nextId = Math.max(this.nextId, note.id + 1);
     }
   }
 
+  #drop(ids: readonly number[]): void {
+    const open = this.#open;
+    let count = 0;
+    while (count < ids.length && open[count]?.id === ids[count]) count += 1;
+    if (count === ids.length) this.#open = open.slice(count);
+    else {
+      const gone = new Set(ids);
+      this.#open = open.filter(({ id }) => !gone.has(id));
+    }
+  }
+
   replace(notes: readonly Note[]): void {
-    this.#byId.clear();
+    this.#open = [];
     this.change({ added: notes, dropped: [] });
   }
 }

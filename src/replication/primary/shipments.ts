@@ -17,7 +17,10 @@ const freeImageBytes = 2 * 1024;
 const freeRetryBytes = 512;
 const imageBytesMax = 64 * 1024;
 /** A shipment is due once the records since the last one have this many times its size. */
-const recordsPerImage = 4;
+const recordsPerImage = 8;
+/** Applying so many records would wake more entities than a follower should keep as objects. */
+const longTailCount = 64;
+const unborn = { shippedBytes: 0, retryBytes: 0 };
 
 export class Shipments<E extends ReplicatedEntity<E>> {
   readonly #copy: Copy<E>;
@@ -26,6 +29,8 @@ export class Shipments<E extends ReplicatedEntity<E>> {
   #base = 0;
   /** The entities with records in the followers' tails, each with the position of its first. */
   #waiting = new Map<EntityName, number>();
+  /** Marks the slots of those entities, which saves looking them up. */
+  #mark = {};
   #recordBytes = 0;
   #recordCount = 0;
   /** The estimated size of the next shipment. */
@@ -43,7 +48,7 @@ export class Shipments<E extends ReplicatedEntity<E>> {
 
   /**
    * Lets the record at the newest position wait in the tails, if its entities are worth their images.
-   * The commit must have been applied to their tips.
+   * The commit must have been applied to their tips, unless it is plain.
    * @param slot that of the commit's entity, unless it is a transaction
    */
   mayWait(commit: Commit, slot: Slot<E> | undefined, recordBytes: number): boolean {
@@ -63,9 +68,10 @@ export class Shipments<E extends ReplicatedEntity<E>> {
   }
 
   #add(name: EntityName, slot: Slot<E>): void {
-    if (this.#waiting.has(name)) return;
-    this.#waiting.set(name, this.#copy.position);
-    this.#imageBytes += slot.tip!.shippedBytes;
+    if (slot.shipment === this.#mark) return;
+    slot.shipment = this.#mark;
+    this.#waiting.getOrInsert(name, this.#copy.position);
+    this.#imageBytes += (slot.tip ?? slot.committed ?? unborn).shippedBytes;
   }
 
   /**
@@ -81,15 +87,16 @@ export class Shipments<E extends ReplicatedEntity<E>> {
     return this.#base;
   }
 
-  /** Like `take`, but leaves the tails to be applied if their entities have hardly more than a record each. */
+  /** Like `take`, but leaves the tails to be applied if they are short, with hardly more than a record for each entity. */
   takeEarly(): Shipment | undefined {
-    return this.#recordCount >= 2 * this.#waiting.size ? this.take() : this.#skip();
+    if (this.#recordCount >= Math.min(longTailCount, 2 * this.#waiting.size)) return this.take();
+    this.#skip();
+    return undefined;
   }
 
   /** Leaves all records so far to be applied. */
-  #skip(): undefined {
+  #skip(): void {
     this.#restart(this.#copy.position, new Map());
-    return undefined;
   }
 
   /** Returns the images of the entities with committed records in the tails, if there are any. */
@@ -107,8 +114,10 @@ export class Shipments<E extends ReplicatedEntity<E>> {
       if (slot !== undefined) slot.earnedBytes = Math.max(0, slot.earnedBytes - imageBytes);
       entities.push(entity);
       bytes += imageBytes;
+      if (bytes <= 2 * limits.tailBytesMax) continue;
       // So many records were committed at once that the message would hold up all others.
-      if (bytes > 2 * limits.tailBytesMax) return this.#skip();
+      this.#skip();
+      return undefined;
     }
     if (entities.length === 0) return undefined;
     const left = new Map<EntityName, number>();
@@ -123,6 +132,7 @@ export class Shipments<E extends ReplicatedEntity<E>> {
   #restart(base: number, waiting: Map<EntityName, number>): void {
     this.#base = base;
     this.#waiting = waiting;
+    this.#mark = {};
     this.#recordBytes = this.#recordCount = this.#imageBytes = 0;
   }
 }
@@ -134,7 +144,7 @@ function isWorthAnImage<E extends ReplicatedEntity<E>>(
 ): boolean {
   // Followers apply large values without decoding them, and an image would send them again.
   if (kind !== undefined || recordBytes > freeImageBytes) return false;
-  const { shippedBytes, retryBytes } = slot.tip!;
+  const { shippedBytes, retryBytes } = slot.tip ?? slot.committed ?? unborn;
   if (shippedBytes <= freeImageBytes && retryBytes <= freeRetryBytes) return true;
   if (shippedBytes > imageBytesMax) return false;
   slot.earnedBytes = Math.min(slot.earnedBytes + recordBytes, 2 * shippedBytes);

@@ -70,6 +70,12 @@ export class Waiters {
     return this.#greedy.length + this.#onDisks.length + this.#held.length;
   }
 
+  /** Whether an answer waits for more than that further positions are committed. */
+  wantsMoreThan(committed: number): boolean {
+    if (this.#hasOthers) return true;
+    return this.#head < this.#front.length && this.#front[this.#head]!.position < committed;
+  }
+
   get holdsSome(): boolean {
     return this.#hasOthers && this.#held.length > 0;
   }

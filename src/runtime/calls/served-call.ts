@@ -54,6 +54,10 @@ export interface ServedAt {
 export class ServedCall implements TurnRequest {
   readonly address: EntityAddress;
   readonly arrivedAt: number;
+  readonly operation: string;
+  readonly input: Uint8Array;
+  readonly metadata: CallMetadata;
+  readonly trigger = undefined;
   readonly #call: CallMessage;
   readonly #self: NodeId;
   readonly #origin: Origin;
@@ -63,20 +67,14 @@ export class ServedCall implements TurnRequest {
   constructor(call: CallMessage, { address, origin, self, now }: ServedAt) {
     this.address = address;
     this.arrivedAt = now;
+    this.operation = call.operation;
+    this.input = call.input;
+    this.metadata = call.metadata;
     this.#call = call;
     this.#self = self;
     this.#origin = origin;
   }
 
-  get operation(): string {
-    return this.#call.operation;
-  }
-  get input(): Uint8Array {
-    return this.#call.input;
-  }
-  get metadata(): CallMetadata {
-    return this.#call.metadata;
-  }
   get received(): number {
     return this.#call.received;
   }
@@ -94,9 +92,6 @@ export class ServedCall implements TurnRequest {
   }
   get seen(): LogPosition | undefined {
     return this.#call.seen;
-  }
-  get trigger(): undefined {
-    return undefined;
   }
   get isRemote(): boolean {
     return this.#origin.node !== this.#self;

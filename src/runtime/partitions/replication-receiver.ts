@@ -67,6 +67,14 @@ export class ReplicationReceiver {
   receive(from: ProcessId, message: ReplicationMessage, now: number): void {
     const { entries, batch, stamp = 0, receipts = [] } = message;
     for (const receipt of receipts) this.#takeReceipt(from, receipt, now);
+    const except = this.#takeEntries(from, message, now);
+    if (batch !== undefined) this.#acknowledge(from, entries, { batch, except });
+    else if (entries.length > 0) this.#options.receipts.release(from);
+    if (stamp > 0) this.#options.stamped(from, stamp);
+  }
+
+  /** Returns the indexes of the deltas that a receipt does not acknowledge. */
+  #takeEntries(from: ProcessId, { entries, batch }: ReplicationMessage, now: number): number[] {
     const except: number[] = [];
     let keptBytes = 0;
     for (let index = 0; index < entries.length; index++) {
@@ -81,9 +89,7 @@ export class ReplicationReceiver {
       if (partition < this.#options.replicas.length) this.#take(from, entry, now);
     }
     if (keptBytes > 0) this.#options.charge?.(keptBytes);
-    if (batch !== undefined) this.#acknowledge(from, entries, { batch, except });
-    else if (entries.length > 0) this.#options.receipts.release(from);
-    if (stamp > 0) this.#options.stamped(from, stamp);
+    return except;
   }
 
   /** Discards the partly received partition snapshots from a process whose link has broken. */
@@ -133,7 +139,8 @@ export class ReplicationReceiver {
       if (skipped < except.length && except[skipped] === index) skipped += 1;
       else if (message.type === "delta") {
         try {
-          this.#options.perform(partition, replicas[partition]!.acknowledged(from, message, now));
+          const effects = replicas[partition]!.acknowledged(from, message, now);
+          if (effects !== undefined) this.#options.perform(partition, effects);
         } catch (error) {
           this.#options.failed(partition, error);
         }

@@ -15,8 +15,6 @@ const matchingMsMax = 25;
 const growthMs = 2;
 /** A slice that has grown takes one break after this time, in which its first answers are sent. */
 const breakAfterMs = 2;
-/** A poll has found no input if it took less than this, or than twice the quickest poll. */
-const emptyPollMs = 0.05;
 
 /** The expected time of the promise jobs of one kind of code. It is high until it is measured. */
 export class JobCost {
@@ -46,9 +44,9 @@ export class TimeSlice {
   /** Whether some work waits for the next slice. */
   #isAwaited = false;
   #break: "none" | "due" | "now" = "none";
-  #polledAt = -Infinity;
   #pollsUntilAt = Infinity;
-  #quickestPollMs = sliceMs / 10;
+  /** How many connections the process had accepted at the last poll. */
+  #acceptedCount = 0;
   /** The reservations whose promise jobs have not all run yet, and when the first was made. */
   readonly #unmeasured = new Set<JobCost>();
   #unmeasuredCount = 0;
@@ -123,7 +121,7 @@ export class TimeSlice {
 
   readonly #polled = (): void => {
     const isAwaited = this.#isAwaited;
-    if (isAwaited && this.#mayHaveInput()) {
+    if (isAwaited && this.#mayAcceptMore()) {
       this.#timers.afterPoll(this.#polled);
       return;
     }
@@ -134,7 +132,6 @@ export class TimeSlice {
     this.#lengthMs = Math.min(lengthMsMax, Math.max(sliceMs, othersMs));
     if (this.#break !== "now") this.#break = this.#lengthMs > 2 * sliceMs ? "due" : "none";
     this.#openedAt = this.#pollsUntilAt = this.#spentAt = Infinity;
-    this.#polledAt = -Infinity;
     this.#reservedMs = 0;
     this.#isAwaited = false;
     if (isAwaited) this.#onRenewed();
@@ -144,13 +141,12 @@ export class TimeSlice {
    * Whether to poll again. Node.js accepts only one connection per poll, so with one poll per slice
    * a health check would wait behind all other new connections. Polling lasts at most one slice.
    */
-  #mayHaveInput(): boolean {
+  #mayAcceptMore(): boolean {
+    const before = this.#acceptedCount;
+    this.#acceptedCount = this.#clock.acceptedCount?.() ?? 0;
+    if (this.#acceptedCount === before) return false;
     const now = this.#clock.now();
-    const pollMs = now - this.#polledAt;
-    this.#quickestPollMs = Math.min(this.#quickestPollMs, pollMs);
-    const wasBusy = pollMs > Math.max(emptyPollMs, 2 * this.#quickestPollMs);
-    this.#polledAt = now;
     this.#pollsUntilAt = Math.min(this.#pollsUntilAt, now + sliceMs);
-    return wasBusy && now < this.#pollsUntilAt;
+    return now < this.#pollsUntilAt;
   }
 }

@@ -49,7 +49,7 @@ export class Backlog {
   readonly #shares = new Map<string, Share>();
   readonly #active = new DueQueue<Share>();
   readonly #keys = new TransientMap<EntityName, LinkedList<Turn>>();
-  readonly #places = new TransientMap<number, Place>();
+  #filedCount = 0;
   /** The function whose work was taken last, and the time that it had used until then. */
   #current: Share | undefined = undefined;
   #virtualMs = 0;
@@ -65,7 +65,7 @@ export class Backlog {
 
   /** The number of turns that wait here. */
   get turnCount(): number {
-    return this.#lone === undefined ? this.#places.size : 1;
+    return this.#lone === undefined ? this.#filedCount : 1;
   }
 
   /** The estimated memory of those turns. */
@@ -95,7 +95,8 @@ export class Backlog {
     const list: LinkedList<Work> = caller?.turns ?? (goesFirst ? share.begun : share.background);
     const isUnordered = goesFirst || turn.isStateless || isWatched(request);
     const key = isUnordered ? undefined : this.#keyOf(turn.name);
-    this.#places.set(turn.openId, new Place(turn, { share, caller, list, key }));
+    turn.place = new Place(turn, { share, caller, list, key });
+    this.#filedCount += 1;
     this.#count(share, 1);
   }
 
@@ -124,10 +125,11 @@ export class Backlog {
   /** Removes a turn, if it waits here. */
   remove(turn: Turn): void {
     this.#fileLone();
-    const place = this.#places.get(turn.openId);
-    if (place === undefined) return;
+    const { place } = turn;
+    if (!(place instanceof Place)) return;
     const { share, caller, list, link, key, keyLink } = place;
-    this.#places.delete(turn.openId);
+    turn.place = undefined;
+    this.#filedCount -= 1;
     list.remove(link);
     key?.remove(keyLink!);
     if (key?.length === 0) this.#keys.delete(turn.name);
@@ -154,8 +156,8 @@ export class Backlog {
       this.#count(share, -1);
       return work;
     }
-    const turn = this.#places.get(work.openId)!.key?.first ?? work;
-    this.#places.get(turn.openId)!.caller?.advanced(now);
+    const turn = (work.place as Place).key?.first ?? work;
+    (turn.place as Place).caller?.advanced(now);
     this.remove(turn);
     return turn;
   }

@@ -3,14 +3,14 @@
  * asynchronously or waiting for replication. A turn that ends synchronously never gets here.
  */
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
-import { TransientMap } from "../../platform/transient-map.ts";
 import type { LoadShedder } from "./load-shedder.ts";
 import { isUnattended } from "./turn-request.ts";
 import type { TurnServices } from "./turn-services.ts";
 import type { Turn } from "./turn.ts";
 
 export class OpenTurns {
-  readonly #open = new TransientMap<number, Turn>();
+  /** Each turn knows its index, so that the last one can take its place when it ends. */
+  readonly #open: Turn[] = [];
   readonly #wheel: DeadlineWheel;
   readonly #shedder: LoadShedder;
   #openedCount = 0;
@@ -21,7 +21,7 @@ export class OpenTurns {
   }
 
   values(): Turn[] {
-    return this.#open.values();
+    return [...this.#open];
   }
 
   /** Registers an unfinished turn so that it can be aborted, and schedules its deadline. */
@@ -48,13 +48,14 @@ export class OpenTurns {
   }
 
   delete(turn: Turn): void {
-    this.#open.delete(turn.openId);
+    const last = this.#open.pop()!;
+    if (last !== turn) this.#open[(last.openIndex = turn.openIndex)] = last;
     this.#wheel.cancel(turn);
   }
 
   #noteOpen(turn: Turn): void {
     if (turn.openId > 0) return;
     turn.openId = ++this.#openedCount;
-    this.#open.set(turn.openId, turn);
+    turn.openIndex = this.#open.push(turn) - 1;
   }
 }

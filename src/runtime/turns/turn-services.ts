@@ -4,9 +4,10 @@ import { hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import { upkeepDefault, type Upkeep } from "../../state/draft.ts";
+import type { SendLoad } from "../../state/envelope/outbox.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { Calls, Moves, Store } from "./ports.ts";
-import type { SendLogPort } from "./send-log-port.ts";
+import type { EntityAddress } from "./entity-address.ts";
 
 export interface TurnServices {
   readonly registry: Registry;
@@ -14,7 +15,8 @@ export interface TurnServices {
   readonly calls: Calls;
   /** Returns what takes the place of `calls` for watched queries, if a feature provides that. */
   readonly watchedCalls?: () => Calls | undefined;
-  readonly loggedSends?: SendLogPort["loadOf"];
+  /** Returns the sends of a key that are in notes. They count against the room of its outbox. */
+  readonly loggedSends?: (address: EntityAddress) => SendLoad | undefined;
   readonly values: ValueCodec;
   readonly platform: Omit<NodePlatform, "loopDelay">;
   readonly settings: TurnSettings;

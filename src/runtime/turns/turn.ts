@@ -110,8 +110,11 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   deadlineAt: number;
   readonly #watcher: TurnWatcher;
   #phase: TurnPhase = "waiting";
-  /** The turn's key in the node's map of open turns, or 0 if it was never added. */
+  /** Numbers the open turns in the order of their opening. It is 0 if the turn was never open. */
   openId = 0;
+  openIndex = 0;
+  /** The turn's `Place` in the backlog, while it waits there. */
+  place: object | undefined = undefined;
   /** Whether the turn is waiting in its entity's queue. */
   isQueued = false;
   ageTime: number;

@@ -5,7 +5,7 @@
 import { emptyBytes, type ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { readTraceparent, writeTraceparent } from "../../codec/traceparent-bytes.ts";
-import { isTraceparent } from "../../model/traceparent.ts";
+import { traceparentLength } from "../../model/traceparent.ts";
 import { malformed } from "./damage.ts";
 import * as scalars from "./scalar-bytes.ts";
 import type { SendRequest } from "../envelope/send.ts";
@@ -15,7 +15,7 @@ const allParts = 7;
 
 export function writeRequest(writer: ByteWriter, request: SendRequest): void {
   const { principal } = request;
-  const trace = isTraceparent(request.trace) ? request.trace : undefined;
+  const trace = request.trace?.length === traceparentLength ? request.trace : undefined;
   writer.string(request.functionName);
   writer.string(request.key);
   writer.string(request.operation);

@@ -26,7 +26,7 @@ import {
   type Incoming,
   type Outgoing,
 } from "./field.ts";
-import { isTraceparent } from "../../model/traceparent.ts";
+import { traceparentLength } from "../../model/traceparent.ts";
 import { acksByte, acksOf, callFlags, flagsOf, readFromOf, whenSplitOf } from "../call-flags.ts";
 import {
   replyFlags,
@@ -144,7 +144,7 @@ function partsOf({ metadata, received, seen }: CallMessage, acks: number): numbe
   if (metadata.ageTime !== 0 || metadata.ageId !== "") present |= parts.age;
   if (metadata.chain.length > 0 || metadata.readTag !== "") present |= parts.chain;
   if (seen !== undefined) present |= parts.seen;
-  if (isTraceparent(metadata.trace)) present |= parts.trace;
+  if (metadata.trace.length === traceparentLength) present |= parts.trace;
   if (metadata.principal !== "") present |= parts.principal;
   return present;
 }

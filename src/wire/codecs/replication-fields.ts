@@ -35,6 +35,7 @@ import type {
   Commit,
   ForkOrigin,
   CopyImage,
+  Delta,
   ImageEntity,
   Watermark,
   WatermarkEntry,
@@ -175,7 +176,18 @@ const has = {
   notes: 64,
 } as const;
 
-const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
+function bitsOf(value: Delta): number {
+  return (
+    (value.after === undefined ? 0 : has.after) |
+    (value.owners === undefined ? 0 : has.owners) |
+    (value.watermark === undefined ? 0 : has.watermark) |
+    (value.notes === undefined ? 0 : has.notes) |
+    (value.sync ? has.sync : 0) |
+    (value.defersAck ? has.defersAck : 0)
+  );
+}
+
+const delta: Field<Delta> = {
   bytesMin: 5,
   write(to, value) {
     const { bytes } = to;
@@ -183,15 +195,7 @@ const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
     term.write(to, value.term);
     bytes.varint(value.position);
     bytes.varint(value.committed);
-    bytes.u8(
-      (record === undefined ? 0 : has.record) |
-        (value.after === undefined ? 0 : has.after) |
-        (value.owners === undefined ? 0 : has.owners) |
-        (value.watermark === undefined ? 0 : has.watermark) |
-        (value.notes === undefined ? 0 : has.notes) |
-        (value.sync ? has.sync : 0) |
-        (value.defersAck ? has.defersAck : 0),
-    );
+    bytes.u8(bitsOf(value) | (record === undefined ? 0 : has.record));
     if (record !== undefined) bytes.bytes(record);
     if (value.after !== undefined) bytes.varint(value.after);
     if (value.notes !== undefined) writeNoteChanges(bytes, value.notes);

@@ -4,9 +4,11 @@ import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { StateCommit } from "../../../src/state/commit.ts";
-import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import {
+  SimulatedCluster,
+  type SimulatedClusterOptions,
+} from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
-import type { SimulatedClusterOptions } from "../../../src/testing/simulated-cluster.ts";
 
 const state = { count: crdt.counter(), note: crdt.register(""), rows: crdt.table<number>() };
 const tally = defineFunction({
@@ -63,7 +65,7 @@ async function open(options: Partial<SimulatedClusterOptions> = {}) {
 }
 
 test("followers apply none of a thousand commits, and hold their keys packed", async (t) => {
-  const stage = await open();
+  const stage = await open({ buggify: { tailBytesMin: 16 * 1024 } });
   const { mock } = t.mock.method(StateCommit, "decodeLazily");
   await stage.addToEach(250);
   await stage.time.sleep(20_000);
@@ -165,7 +167,7 @@ test("a checkpoint includes the tail", async () => {
 test("a follower reports records that do not lead to their image", async (t) => {
   const stage = await open({ buggify: { checksAll: true } });
   await stage.addToEach(2);
-  const apply = Entity.prototype.apply;
+  const apply = Reflect.get(Entity.prototype, "apply");
   t.mock.method(Entity.prototype, "apply", function (this: Entity, commit: StateCommit) {
     return commit instanceof StateCommit && apply.call(this, commit);
   });
