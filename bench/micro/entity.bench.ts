@@ -43,8 +43,8 @@ function sendingTurn(backlog: number): () => void {
     const { pending } = sender.outbox;
     hybridTime += 1;
     const draft = new Draft({ entity: sender, shape, writer, hybridTime });
-    draft.send({ functionName: "ledger", key: "all", operation: "add", input: noInput });
-    if (pending.count === backlog) draft.confirmSent([pending.firstOf(writer)!]);
+    draft.envelope.send({ functionName: "ledger", key: "all", operation: "add", input: noInput });
+    if (pending.count === backlog) draft.envelope.confirm([pending.firstOf(writer)!]);
     sender.apply(draft.finish()!);
     if (sender.outbox.pending.addedSince(pending).length !== 1) throw new Error("a send was lost");
   };

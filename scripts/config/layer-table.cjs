@@ -156,6 +156,7 @@ exports.layers = {
     imports: ["platform/node", "transport", "transport/node"],
     builtins: ["*"],
   },
+  "features/events/cursor": { imports: ["platform/node/siv"] },
   "features/search/cursor-keys": { imports: ["platform/node"] },
   "features/search/query": { imports: [], ...pure },
   "features/watch/subscriptions": { imports: [], ...pure },
@@ -308,6 +309,32 @@ exports.layers = {
     builtins: ["*"],
   },
   "entry/cli": { imports: ["cli"], globals: ["process"] },
+};
+
+/**
+ * The floors of the largest layers, lowest first. A file may run the code of its own floor and of those below.
+ * It stands on the floor of its longest entry, where "" is whatever has no other.
+ */
+exports.floors = {
+  state: [
+    [
+      ...["crdt", "tables", "operation", "operation-list"],
+      ...["encoding/damage", "encoding/digest", "encoding/halves", "encoding/scalar-bytes"],
+    ],
+    ["", "envelope", "documents", "encoding", "forks"],
+    ["drafts"],
+    ["draft", "plain", "undeclared-fields"],
+  ],
+  runtime: [
+    ["scheduler", "diagnostics", "registry", "metering", "operations", "hook-chain"],
+    ["partitions"],
+    ["links", "disk"],
+    ["cluster"],
+    ["turns", "outbox/outbox-caller", "outbox/redelivery", "outbox/failed-room"],
+    ["calls", "context"],
+    ["outbox", "clients"],
+    [""],
+  ],
 };
 
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */

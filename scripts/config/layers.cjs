@@ -6,7 +6,7 @@
  * same rules at a small tree with a violation in it.
  */
 const path = require("node:path");
-const { layers, featureUses, guardedBuiltins } = require("./layer-table.cjs");
+const { layers, floors, featureUses, guardedBuiltins } = require("./layer-table.cjs");
 
 const names = Object.keys(layers);
 const folders = names.filter((name) => name.includes("/"));
@@ -72,6 +72,29 @@ function layerRules(name) {
     });
   }
   return rules;
+}
+
+/** Matches the files that stand on one floor of a layer. */
+function floorPattern(layer, floor) {
+  const any = (entries) => `(${entries.map((entry) => `${entry}(/|\\.ts$)`).join("|")})`;
+  const others = floors[layer].flat().filter((entry) => entry !== "" && !floor.includes(entry));
+  return floor.map((entry) => {
+    const inside = others.filter((other) => entry === "" || other.startsWith(`${entry}/`));
+    const except = inside.length === 0 ? "" : `(?!${any(inside)})`;
+    return `^src/${layer}/${except}${entry === "" ? "" : any([entry])}`;
+  });
+}
+
+/** Unlike a layer, a floor may name the types of what is above it, such as the ports that it is given. */
+function floorRules(layer) {
+  const patterns = floors[layer].map((floor) => floorPattern(layer, floor));
+  return patterns.slice(0, -1).map((own, level) => ({
+    name: `floor ${level + 1} of ${layer}`,
+    comment: "It runs code of a higher floor. See `floors` in scripts/config/layer-table.cjs.",
+    severity: "error",
+    from: { path: own },
+    to: { path: patterns.slice(level + 1).flat(), dependencyTypesNot: ["type-only"] },
+  }));
 }
 
 function featureRules() {
@@ -176,6 +199,7 @@ module.exports = {
       to: { path: "^(test|bench|scripts|examples|docs|dist)/" },
     },
     ...names.flatMap(layerRules),
+    ...Object.keys(floors).flatMap(floorRules),
     ...featureRules(),
     ...libraryRules(),
     ...builtinRules(),

@@ -30,7 +30,8 @@ import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
 import { MadeAsk } from "../runtime/context/ask.ts";
 import { TurnPromise } from "../runtime/context/turn-promise.ts";
 import { BatchRun } from "../runtime/outbox/batch-run.ts";
-import { Answered, Confirmations } from "../runtime/outbox/confirmations.ts";
+import { Confirmations } from "../runtime/outbox/confirmations.ts";
+import { Answered, EndedSend } from "../runtime/outbox/sender.ts";
 import { Delivery as SendDelivery } from "../runtime/outbox/delivery.ts";
 import { Lane } from "../runtime/outbox/lane.ts";
 import { LedSender } from "../runtime/outbox/outbox-delivery.ts";
@@ -61,8 +62,9 @@ import { CounterDraft, CounterHandle } from "../state/drafts/counter-draft.ts";
 import { Place } from "../state/drafts/draft-node.ts";
 import { ElementsDraft, SetHandle, ValueMapHandle } from "../state/drafts/elements-draft.ts";
 import { EnvelopeDraft } from "../state/drafts/envelope-draft.ts";
+import { ExpiryDraft } from "../state/drafts/expiry-draft.ts";
 import { MapDraft, MapHandle } from "../state/drafts/map-draft.ts";
-import { OperationList } from "../state/drafts/operation-list.ts";
+import { OperationList } from "../state/operation-list.ts";
 import { RecordHandle } from "../state/drafts/record-handle.ts";
 import { Scope } from "../state/drafts/scope.ts";
 import { FieldDrafts, State } from "../state/drafts/state-shape.ts";
@@ -104,6 +106,7 @@ const transient = [
   BatchRun,
   SendDelivery,
   Answered,
+  EndedSend,
   Confirmations,
   Lane,
   LedSender,
@@ -146,6 +149,7 @@ const transient = [
   ValueMapHandle,
   RecordHandle,
   EnvelopeDraft,
+  ExpiryDraft,
   MapDraft,
   MapHandle,
   OperationList,

@@ -3,7 +3,7 @@ import type { CommitLike } from "./commit-like.ts";
 import { seenInCell } from "./crdt/cell-entry.ts";
 import { openRun } from "./crdt/counter-run.ts";
 import { asCell, asCounter } from "./crdt/dict-node.ts";
-import { removalAt } from "./drafts/removal-draft.ts";
+import { removalAt } from "./crdt/removal.ts";
 import type { EntityParts } from "./entity-parts.ts";
 import type { Operation, Path } from "./operation.ts";
 

@@ -6,7 +6,7 @@ import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import { StateCommit } from "./commit.ts";
 import { failedTasksField, isTableField } from "./crdt/field-tag.ts";
-import { OperationList } from "./drafts/operation-list.ts";
+import { OperationList } from "./operation-list.ts";
 import type { EntityParts } from "./entity-parts.ts";
 import { Entity } from "./entity.ts";
 import { Outbox } from "./envelope/outbox.ts";

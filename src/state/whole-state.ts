@@ -35,7 +35,7 @@ import {
   taskRecordsField,
   versionField,
 } from "./crdt/field-tag.ts";
-import type { OperationList } from "./drafts/operation-list.ts";
+import type { OperationList } from "./operation-list.ts";
 import { partSize } from "./load-parts.ts";
 import type { Path } from "./operation.ts";
 import { plainOfCell, recordOf } from "./crdt/plain-node.ts";

@@ -39,7 +39,7 @@ import { rangeRowsMax } from "../../src/state/tables/row-range.ts";
 import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/envelope/timers.ts";
 import { editorLimits } from "../../src/model/documents.ts";
 import { forksShare, memoryShares, sharesWithinKeys } from "../../src/model/memory-shares.ts";
-import { historyBytesMax } from "../../src/state/drafts/document-draft.ts";
+import { historyBytesMax } from "../../src/state/documents/document-draft.ts";
 import { maxHeaderBytes } from "../../src/transport/limits.ts";
 
 const kibi = 1024;

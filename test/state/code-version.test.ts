@@ -205,7 +205,7 @@ test("a key has the version of the code that began it, also after an expiry or w
 test("older code that changes no field leaves the version as it is", () => {
   const entity = Entity.create(name);
   turn(entity, { code: migrating(2) });
-  turn(entity, { code: plain }, (draft) => draft.expireAt(5_000));
+  turn(entity, { code: plain }, (draft) => draft.expiry.set(5_000));
   assert.equal(outdated(entity, migrating(2)), undefined);
 });
 

@@ -171,9 +171,9 @@ test("a sender that says so is forgotten at the end of its last attempt", () => 
   entity.expireCalls(1);
   const before = entity.clone();
   const draft = new Draft({ entity, shape: {}, writer: 2, hybridTime: 5 });
-  draft.endCalls({ caller: "@1:f/a", below: 1_025, until: 70 });
-  draft.endCalls({ caller: "@1:f/b", below: 1_024, until: 70 });
-  draft.endCalls({ caller: "@1:f/c", below: 1_024, until: 70 });
+  draft.envelope.endCalls({ caller: "@1:f/a", below: 1_025, until: 70 });
+  draft.envelope.endCalls({ caller: "@1:f/b", below: 1_024, until: 70 });
+  draft.envelope.endCalls({ caller: "@1:f/c", below: 1_024, until: 70 });
   entity.apply(draft.finish()!);
   entity.expireCalls(70);
   assert.equal(known(entity, 1_024, "", "@1:f/a"), "hit");

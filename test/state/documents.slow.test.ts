@@ -215,7 +215,7 @@ function receive(
   { refusal, by = writer }: { refusal?: string | undefined; by?: number } = {},
 ): void {
   const draft = new Draft({ entity, shape, writer: by, hybridTime: 1 });
-  draft.receive(update, principal, () => refusal);
+  draft.authors.receive(update, principal, () => refusal);
   const commit = draft.finish({ retireAt: 32, historyBytes: 0, hasEditors: true });
   if (commit !== undefined) entity.apply(commit);
 }

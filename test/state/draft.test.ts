@@ -100,7 +100,7 @@ test("a revoked draft throws from every handle", () => {
   assert.throws(() => live.counter, cancelled);
   assert.throws(() => draft.finish(), cancelled);
   assert.throws(() => draft.delete(), cancelled);
-  assert.throws(() => draft.endCalls({ caller: "c", below: 1, until: 1 }), cancelled);
+  assert.throws(() => draft.envelope.endCalls({ caller: "c", below: 1, until: 1 }), cancelled);
 });
 
 test("a finished draft cannot be used any more", () => {

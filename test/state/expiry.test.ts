@@ -52,7 +52,7 @@ test("the time of expiry is the last one set, survives encoding and goes with a 
   assert.deepEqual([entity.expireAt, entity.lapsedAt], [undefined, 0]);
   for (const at of [5_000, 3_000, Infinity, 9_000]) {
     turn(entity, 1, (draft) => {
-      draft.expireAt(at);
+      draft.expiry.set(at);
     });
     assert.equal(Entity.decode("f/k", entity.encode()).expireAt, at);
   }
@@ -74,7 +74,7 @@ test("a change of the state gives it more time, and never less", () => {
   const changeUntil = (at: number, run: (draft: Draft<typeof shape>) => void): unknown => {
     turn(entity, 1, (draft) => {
       run(draft);
-      draft.keepUntil(at);
+      draft.expiry.keepUntil(at);
     });
     return entity.expireAt;
   };
@@ -87,7 +87,7 @@ test("a change of the state gives it more time, and never less", () => {
   assert.equal(changeUntil(4, add), 5);
   const own = (at: number) => (draft: Draft<typeof shape>) => {
     add(draft);
-    draft.expireAt(at);
+    draft.expiry.set(at);
   };
   assert.equal(changeUntil(9, own(2)), 2);
   assert.equal(changeUntil(9, own(Infinity)), Infinity);
@@ -104,10 +104,10 @@ test("of what two sides of a split say, the later time counts", () => {
   for (const [mine, theirs, latest] of pairs) {
     const [a, b] = [Entity.create("f/k"), Entity.create("f/k")];
     turn(a, 2, (draft) => {
-      draft.expireAt(mine);
+      draft.expiry.set(mine);
     });
     turn(b, 4, (draft) => {
-      draft.expireAt(theirs);
+      draft.expiry.set(theirs);
     });
     a.merge(b);
     assert.equal(a.expireAt, latest);
@@ -115,12 +115,12 @@ test("of what two sides of a split say, the later time counts", () => {
   // One side has seen it expire, the other has used it on.
   const a = Entity.create("f/k");
   turn(a, 2, (draft) => {
-    draft.expireAt(5);
+    draft.expiry.set(5);
   });
   const b = a.clone();
   turn(a, 2, (draft) => draft.take(a.expiryTimer("run")!, 5));
   turn(b, 3, (draft) => {
-    draft.expireAt(8);
+    draft.expiry.set(8);
   });
   a.merge(b);
   assert.deepEqual([a.expireAt, a.lapsedAt], [8, 0]);
@@ -144,7 +144,7 @@ test("its first change removes all that was there, whoever wrote it", () => {
     const entity = Entity.create("f/k");
     fill(entity);
     turn(entity, 2, (draft) => {
-      draft.expireAt(7);
+      draft.expiry.set(7);
       const input = new Uint8Array(0);
       draft.timers.set({ id: "t", operation: "run", at: 9, every: undefined, input });
     });
@@ -204,11 +204,11 @@ test("only what may expire is woken for it", () => {
   const entity = Entity.create("f/k");
   turn(entity, 1, (draft) => {
     draft.live.count.add(1);
-    draft.expireAt(5);
+    draft.expiry.set(5);
   });
   assert.equal(entity.summary().wakeAt, 5);
   turn(entity, 1, (draft) => {
-    draft.expireAt(Infinity);
+    draft.expiry.set(Infinity);
   });
   assert.equal(entity.summary().wakeAt, Infinity);
 });

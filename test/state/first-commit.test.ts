@@ -50,8 +50,8 @@ const others: readonly Step[] = [
   ({ timers }) => timers.set({ id: "t", operation: "ring", at: 5, every: undefined, input }),
   ({ feed }) => feed.set("table", "key", 1),
   ({ followed }) => followed.write("room/r", "token"),
-  (draft) => draft.expireAt(9_000),
-  (draft) => draft.send({ functionName: "thing", key: "k", operation: "ring", input }),
+  (draft) => draft.expiry.set(9_000),
+  (draft) => draft.envelope.send({ functionName: "thing", key: "k", operation: "ring", input }),
   (draft) => draft.delete(),
 ];
 

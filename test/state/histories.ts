@@ -235,8 +235,8 @@ const actions: readonly Action[] = [
     const end = entity.expiryTimer("run");
     if (value === 7) draft.delete();
     else if (value > 4 && end !== undefined) draft.take(end, end.at);
-    else if (value < 0) draft.keepUntil(-value);
-    else draft.expireAt(value === 0 ? Infinity : value + 1);
+    else if (value < 0) draft.expiry.keepUntil(-value);
+    else draft.expiry.set(value === 0 ? Infinity : value + 1);
   },
   (draft, entity, { key, value }) => {
     const number = entity.sequenceOf(5) + 1;
@@ -258,11 +258,11 @@ const actions: readonly Action[] = [
     const sent = { functionName: "f", key, operation: "run", input: Uint8Array.of(1) };
     // Some have a trace: which ones is told by what they are sent with, as all of a history is.
     const target = value > 1 ? { ...sent, trace } : sent;
-    if (failed !== undefined && value === 8) draft.discardFailed(failed);
-    else if (failed !== undefined && value === 9) draft.resendFailed(failed);
-    else if (first === undefined || value < 3) draft.send(target);
-    else if (value < 6) draft.confirmSent([first]);
-    else draft.parkSent(first, { code: "not_found", message: "no such thing" });
+    if (failed !== undefined && value === 8) draft.envelope.discardFailed(failed);
+    else if (failed !== undefined && value === 9) draft.envelope.resendFailed(failed);
+    else if (first === undefined || value < 3) draft.envelope.send(target);
+    else if (value < 6) draft.envelope.confirm([first]);
+    else draft.envelope.park(first, { code: "not_found", message: "no such thing" });
   },
   (draft, entity, { key, value }) => {
     const due = entity.timers[0];

@@ -198,7 +198,12 @@ test("a draft that is dropped leaves nothing behind", async () => {
           draft.live.tags.clear();
           perform(draft, entity, setRows);
           draft.live.text.insert(0, "gone");
-          draft.send({ functionName: "f", key: "k", operation: "o", input: Uint8Array.of() });
+          draft.envelope.send({
+            functionName: "f",
+            key: "k",
+            operation: "o",
+            input: Uint8Array.of(),
+          });
           draft.delete();
           draft.live.register.set("gone");
           throw new Error("handler");

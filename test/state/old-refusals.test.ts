@@ -32,7 +32,7 @@ function withRefusals(...keys: readonly string[]): Entity {
     number: at + 1,
     hybridTime: 1,
   }));
-  turn(entity, (draft) => draft.adoptEnvelope({ ...wholeEnvelopeOf(entity), failed }));
+  turn(entity, (draft) => draft.envelope.adopt({ ...wholeEnvelopeOf(entity), failed }));
   return entity;
 }
 
@@ -45,7 +45,7 @@ test("a discarded refusal is gone for good, also from a copy that is read and on
   const other = entity.clone();
   const follower = Entity.decode(name, entity.encode());
   const { sequence, delta } = turn(entity, (draft) =>
-    draft.discardFailed(entity.outbox.failed[0]!),
+    draft.envelope.discardFailed(entity.outbox.failed[0]!),
   );
   follower.apply({ entity: name, writer: 2, sequence, delta });
   other.merge(entity);
@@ -59,11 +59,11 @@ test("a deleted key stays until its refusal is resolved, and one that fails agai
   const entity = withRefusals("a");
   turn(entity, (draft) => draft.delete());
   assert.equal(entity.mayBeReaped(Infinity), false);
-  turn(entity, (draft) => draft.resendFailed(entity.outbox.failed[0]!));
-  turn(entity, (draft) => draft.parkSent(entity.outbox.entries[0]!, refusal, true));
+  turn(entity, (draft) => draft.envelope.resendFailed(entity.outbox.failed[0]!));
+  turn(entity, (draft) => draft.envelope.park(entity.outbox.entries[0]!, refusal, true));
   const { failed, parked } = entity.outbox;
   assert.deepEqual([keysOf(failed), parked.sends.count], [["a"], 1]);
-  turn(entity, (draft) => draft.discardFailed(failed[0]!));
+  turn(entity, (draft) => draft.envelope.discardFailed(failed[0]!));
   assert.equal(entity.mayBeReaped(Infinity), true);
 });
 

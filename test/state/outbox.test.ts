@@ -32,10 +32,10 @@ function target(key: string, bytes = 1) {
 test("sent calls wait in order, with rising numbers, until they are confirmed", () => {
   const entity = Entity.create("f/k");
   turn(entity, 1, (draft) => {
-    draft.send(target("a"));
-    draft.send(target("b"));
+    draft.envelope.send(target("a"));
+    draft.envelope.send(target("b"));
   });
-  turn(entity, 1, (draft) => draft.send(target("c")));
+  turn(entity, 1, (draft) => draft.envelope.send(target("c")));
   const copy = Entity.decode("f/k", entity.encode());
   assert.deepEqual(
     copy.outbox.entries.map((entry) => entry.key),
@@ -47,22 +47,22 @@ test("sent calls wait in order, with rising numbers, until they are confirmed", 
     numbers.toSorted((a, b) => a - b),
   );
   assert.equal(new Set(numbers).size, 3);
-  turn(copy, 2, (draft) => draft.confirmSent(copy.outbox.entries.slice(0, 2)));
+  turn(copy, 2, (draft) => draft.envelope.confirm(copy.outbox.entries.slice(0, 2)));
   assert.deepEqual(
     copy.outbox.entries.map((entry) => entry.key),
     ["c"],
   );
-  turn(copy, 1, (draft) => draft.send(target("d")));
+  turn(copy, 1, (draft) => draft.envelope.send(target("d")));
   assert.ok(copy.outbox.entries[1]!.number > numbers[2]!);
 });
 
 test("what was sent outlives a delete of the entity, sent before it or in the same turn", () => {
   const entity = Entity.create("f/k");
   turn(entity, 1, (draft) => {
-    draft.send(target("before"));
+    draft.envelope.send(target("before"));
   });
   turn(entity, 1, (draft) => {
-    draft.send(target("beside"));
+    draft.envelope.send(target("beside"));
     draft.delete();
   });
   assert.ok(entity.dead);
@@ -74,11 +74,11 @@ test("what was sent outlives a delete of the entity, sent before it or in the sa
 
 test("merging forks keeps both sides' calls and what either side has confirmed stays confirmed", () => {
   const left = Entity.create("f/k");
-  turn(left, 1, (draft) => draft.send(target("shared")));
+  turn(left, 1, (draft) => draft.envelope.send(target("shared")));
   const right = left.clone();
-  turn(left, 1, (draft) => draft.confirmSent(left.outbox.entries));
-  turn(left, 1, (draft) => draft.send(target("left")));
-  turn(right, 2, (draft) => draft.send(target("right")));
+  turn(left, 1, (draft) => draft.envelope.confirm(left.outbox.entries));
+  turn(left, 1, (draft) => draft.envelope.send(target("left")));
+  turn(right, 2, (draft) => draft.envelope.send(target("right")));
   left.merge(right);
   right.merge(left);
   assert.deepEqual(
@@ -93,16 +93,16 @@ test("a full outbox refuses the turn, and one that could never hold it says so",
   const refused = { code: "overloaded" };
   const neverFits = { code: "too_large" };
   turn(entity, 1, (draft) => {
-    for (let count = 0; count < sendsMax; count += 1) draft.send(target("a"));
-    assert.throws(() => draft.send(target("a")), neverFits);
+    for (let count = 0; count < sendsMax; count += 1) draft.envelope.send(target("a"));
+    assert.throws(() => draft.envelope.send(target("a")), neverFits);
   });
   assert.equal(entity.outbox.entries.length, sendsMax);
-  assert.throws(() => turn(entity, 1, (draft) => draft.send(target("a"))), refused);
+  assert.throws(() => turn(entity, 1, (draft) => draft.envelope.send(target("a"))), refused);
   const other = Entity.create("f/k");
   const large = target("a", outboxBytesMax / 2);
-  turn(other, 1, (draft) => draft.send(large));
-  assert.throws(() => turn(other, 1, (draft) => draft.send(large)), refused);
-  const both = (draft: Draft): void => [large, large].forEach((one) => draft.send(one));
+  turn(other, 1, (draft) => draft.envelope.send(large));
+  assert.throws(() => turn(other, 1, (draft) => draft.envelope.send(large)), refused);
+  const both = (draft: Draft): void => [large, large].forEach((one) => draft.envelope.send(one));
   assert.throws(() => turn(Entity.create("f/k"), 1, both), neverFits);
 });
 
@@ -115,8 +115,8 @@ test("the trace of a sent call is kept with it, in changes, in copies and where 
     entity,
     1,
     (draft) => {
-      draft.send({ ...target("a"), trace });
-      draft.send(target("b"));
+      draft.envelope.send({ ...target("a"), trace });
+      draft.envelope.send(target("b"));
     },
     (delta) => copy.apply(delta),
   );
@@ -127,10 +127,10 @@ test("the trace of a sent call is kept with it, in changes, in copies and where 
   assert.deepEqual(decoded.outbox.entries, entity.outbox.entries);
   assert.equal(decoded.stateHash(), copy.stateHash());
   const right = copy.clone();
-  turn(right, 2, (draft) => draft.send({ ...target("c"), trace }));
+  turn(right, 2, (draft) => draft.envelope.send({ ...target("c"), trace }));
   copy.merge(right);
   assert.deepEqual(traces(copy), [trace, undefined, trace]);
-  turn(copy, 1, (draft) => draft.confirmSent(copy.outbox.entries));
+  turn(copy, 1, (draft) => draft.envelope.confirm(copy.outbox.entries));
   assert.deepEqual(traces(copy), []);
 });
 
@@ -141,12 +141,12 @@ test("a call that was refused for good keeps its trace, and is sent anew in it",
     turn(entity, 1, run, (delta) => copy.apply(delta));
   };
   change((draft) => {
-    draft.send({ ...target("a"), trace });
-    draft.send(target("b"));
+    draft.envelope.send({ ...target("a"), trace });
+    draft.envelope.send(target("b"));
   });
   change((draft) => {
     for (const sent of entity.outbox.entries) {
-      draft.parkSent(sent, { code: "not_found", message: "no such thing" });
+      draft.envelope.park(sent, { code: "not_found", message: "no such thing" });
     }
   });
   const decoded = Entity.decode("f/k", copy.encode());
@@ -157,7 +157,7 @@ test("a call that was refused for good keeps its trace, and is sent anew in it",
     );
   }
   change((draft) => {
-    for (const failed of entity.outbox.failed) draft.resendFailed(failed);
+    for (const failed of entity.outbox.failed) draft.envelope.resendFailed(failed);
   });
   assert.deepEqual(
     copy.outbox.entries.map((entry) => entry.trace),
@@ -173,7 +173,7 @@ test("a sent call takes a byte more than its target and input, plus its trace an
     turn(
       Entity.create("f/k"),
       1,
-      (draft) => draft.send(request),
+      (draft) => draft.envelope.send(request),
       (commit) => (size = commit.delta.length),
     );
     return size;
@@ -186,7 +186,7 @@ test("a sent call takes a byte more than its target and input, plus its trace an
 
 test("on whose behalf a call was sent is kept with it, in changes and in copies", () => {
   const entity = Entity.create("f/k");
-  turn(entity, 1, (draft) => draft.send({ ...target("a"), principal: "ann" }));
+  turn(entity, 1, (draft) => draft.envelope.send({ ...target("a"), principal: "ann" }));
   const copy = Entity.decode("f/k", entity.encode());
   assert.equal(copy.outbox.entries[0]?.principal, "ann");
   assert.equal(copy.stateHash(), entity.stateHash());
@@ -198,7 +198,7 @@ test("a send whose trace has an id of zeros is read without it, from a change an
   turn(
     entity,
     1,
-    (draft) => draft.send({ ...target("a"), trace }),
+    (draft) => draft.envelope.send({ ...target("a"), trace }),
     (commit) => (delta = commit.delta.slice()),
   );
   const other = Entity.create("f/k");

@@ -23,13 +23,14 @@ function turn(entity: Entity, writer: number, run: (draft: Draft) => void): Comm
 const reread = (entity: Entity): Entity => Entity.decode(name, entity.encode());
 
 const changes: readonly ((draft: Draft, message: string) => void)[] = [
-  (draft) => draft.send(request),
-  (draft) => draft.confirmSent(draft.outbox.entries.slice(0, 1)),
+  (draft) => draft.envelope.send(request),
+  (draft) => draft.envelope.confirm(draft.outbox.entries.slice(0, 1)),
   (draft, message) => {
-    for (const send of draft.outbox.entries) draft.parkSent(send, { code: "not_found", message });
+    for (const send of draft.outbox.entries)
+      draft.envelope.park(send, { code: "not_found", message });
   },
   (draft) => {
-    for (const send of draft.outbox.failed.slice(0, 1)) draft.resendFailed(send);
+    for (const send of draft.outbox.failed.slice(0, 1)) draft.envelope.resendFailed(send);
   },
 ];
 
@@ -76,7 +77,7 @@ test("stored parked sends are read from commits and images, and survive a backup
   }
   const saved = Entity.decode(name, cutEntryOf(replayed, 0)!.image);
   const restored = Entity.create(name);
-  turn(restored, 4, (draft) => draft.adoptEnvelope(wholeEnvelopeOf(saved)));
+  turn(restored, 4, (draft) => draft.envelope.adopt(wholeEnvelopeOf(saved)));
   for (const { outbox } of [replayed, Entity.decode(name, bytesOf(frozen.image)), restored]) {
     const { failed, count, parked } = outbox;
     assert.deepEqual([failed.length, count, parked.losses], [1, 0, { total: 3, acknowledged: 1 }]);
@@ -89,6 +90,6 @@ test("a deleted key is not forgotten while it has parked sends", () => {
   const entity = Entity.decode(name, bytesOf(frozen.image));
   turn(entity, 2, (draft) => draft.delete());
   assert.equal(entity.mayBeReaped(Infinity), false);
-  turn(entity, 2, (draft) => draft.discardFailed(entity.outbox.failed[0]!));
+  turn(entity, 2, (draft) => draft.envelope.discardFailed(entity.outbox.failed[0]!));
   assert.equal(entity.mayBeReaped(Infinity), true);
 });

@@ -29,13 +29,13 @@ test("what was deleted before a time may be forgotten, once nothing of it waits"
   entity.apply(
     turn(entity, 5, (draft) => {
       draft.delete();
-      draft.send(target);
+      draft.envelope.send(target);
     }),
   );
   assert.equal(entity.mayBeReaped(100), false, "its outbox is not empty");
   entity.apply(
     turn(entity, 9, (draft) => {
-      draft.confirmSent(entity.outbox.entries);
+      draft.envelope.confirm(entity.outbox.entries);
     }),
   );
   assert.equal(entity.mayBeReaped(9), false, "that was later");

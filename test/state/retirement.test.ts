@@ -291,11 +291,13 @@ for (const [terms, since] of whiles) {
   test(`what a retired term has sent is confirmed, also by a fork that saw it, ${since}`, () => {
     const stream = new Stream(1);
     stream.term((draft) => {
-      draft.send(target);
-      draft.send({ ...target, key: "l" });
+      draft.envelope.send(target);
+      draft.envelope.send({ ...target, key: "l" });
     });
     const fork = stream.fork();
-    stream.turnOf(fork, (draft, entity) => draft.confirmSent(entity.outbox.entries.slice(0, 1)));
+    stream.turnOf(fork, (draft, entity) =>
+      draft.envelope.confirm(entity.outbox.entries.slice(0, 1)),
+    );
     stream.terms(terms);
     assert.equal(stream.primary.outbox.entries.length, 2);
     stream.merge(fork);
@@ -304,7 +306,7 @@ for (const [terms, since] of whiles) {
       ["l"],
     );
     stream.turn((draft, entity) => {
-      draft.parkSent(entity.outbox.entries[0]!, { code: "not_found", message: "gone" });
+      draft.envelope.park(entity.outbox.entries[0]!, { code: "not_found", message: "gone" });
     });
     assert.equal(stream.primary.outbox.entries.length, 0);
     assert.equal(stream.primary.outbox.failed.length, 1);

@@ -88,7 +88,7 @@ test("an envelope arrives whole over the wire, and its sends are confirmed like 
         const envelope = wholeEnvelopeOf(source);
         const copy = Entity.create(name);
         const draft = new Draft({ entity: copy, shape, writer: 8, hybridTime: now });
-        draft.adoptEnvelope(envelope);
+        draft.envelope.adopt(envelope);
         const commit = draft.finish();
         if (commit !== undefined) copy.apply(onTheWire(commit));
         const { entries, failed, apart, records } = wholeEnvelopeOf(copy);
@@ -98,7 +98,7 @@ test("an envelope arrives whole over the wire, and its sends are confirmed like 
         );
         assert.equal(records.length, envelope.records.length);
         const before = copy.clone();
-        turn(copy, 8, now + 1, (later) => later.confirmSent(entries));
+        turn(copy, 8, now + 1, (later) => later.envelope.confirm(entries));
         copy.merge(before);
         assert.deepEqual([copy.outbox.entries, copy.postponed], [[], undefined]);
         sendCount += entries.length;

@@ -53,6 +53,8 @@ const allowed: Readonly<Record<string, string>> = {
   "src/platform/ids.ts": 'import "nanoid";',
   "src/features/timers/feature.ts": 'import "./driver.ts"; import "../../runtime/hooks.ts";',
   "src/features/expiry/feature.ts": 'import "../timers/driver.ts";',
+  "src/runtime/scheduler/port.ts": 'export type * from "../links/link.ts";',
+  "src/runtime/cluster/driver.ts": 'import "../links/link.ts";',
   "src/state/text.ts": 'import "yjs";',
   "src/node/links.ts":
     'import "../transport/node/server.ts"; import "../platform/node/process-clock.ts";',
@@ -80,6 +82,9 @@ const refused: readonly (readonly [file: string, text: string, rule: string])[] 
   ["src/routing/a.ts", 'import "../ring/table.ts";', "walls of routing"],
   ["src/runtime/a.ts", 'import "../features/timers/driver.ts";', "walls of runtime"],
   ["src/runtime/c.ts", 'export type * from "../node/driver.ts";', "walls of runtime"],
+  ["src/runtime/partitions/a.ts", 'import "../links/link.ts";', "floor 2 of runtime"],
+  ["src/runtime/outbox/redelivery.ts", 'import "../hooks.ts";', "floor 5 of runtime"],
+  ["src/state/crdt/a.ts", 'import "../kind.ts";', "floor 1 of state"],
   ["src/features/timers/a.ts", 'import "../../runtime/links/link.ts";', "walls of features"],
   ["src/features/search/a.ts", 'import "../timers/driver.ts";', "features that search uses"],
   ["src/features/new/a.ts", 'import "../timers/driver.ts";', "features that a feature uses"],

@@ -209,7 +209,7 @@ function writeEnvelope(draft: Draft, saved: Entity, restoring: Restoring): void 
   const due = saved.timers.concat(expiry ?? []).filter(({ at }) => at <= now);
   if (due.length > 0)
     records.push(noteOfTimers(draft, saved, due, { values, until: untilOf(now) }));
-  draft.adoptEnvelope({ ...envelope, records });
+  draft.envelope.adopt({ ...envelope, records });
 }
 
 /**

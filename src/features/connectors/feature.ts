@@ -61,16 +61,16 @@ function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): Connector
       checkKey(key);
       const call = { functionName: registry.nameOf(target), key, operation: onPrefix + handler };
       const request = sendRequestOf(turn, values, call, given);
-      if (!draft.canSend(request)) return false;
-      draft.send(request);
+      if (!draft.envelope.canSend(request)) return false;
+      draft.envelope.send(request);
       return true;
     },
     keepFailed(handler, given, message) {
       const { functionName, key } = address;
       const call = { functionName, key, operation: onPrefix + handler };
       const request = sendRequestOf(turn, values, call, given);
-      if (!draft.canSend(request)) return false;
-      draft.parkUnsent(request, { code: "handler_error", message });
+      if (!draft.envelope.canSend(request)) return false;
+      draft.envelope.parkUnsent(request, { code: "handler_error", message });
       return true;
     },
     isOutdated() {

@@ -99,7 +99,7 @@ function edit(context: TurnContext, request: EditRequest): readonly string[] {
       const isAllowed = at === 0 || mayEdit();
       // The update is copied, because Yjs can be made to read past the end of a view.
       return (
-        draft.receive(update.slice(), principal, (step) =>
+        draft.authors.receive(update.slice(), principal, (step) =>
           isAllowed ? judge(context, step) : notAllowed,
         ) ?? []
       );

@@ -18,7 +18,7 @@ export function noteVisit({ turns, clusterNow }: Runtime, room: DocumentRoom, en
   if (entity?.documentsIfAny === undefined) return;
   const now = Math.floor(clusterNow());
   if (!isWaitOurs(room) || now < visitedAt(entity) + dayMs) room.hasNewVisit = false;
-  else turns.runInternal(room.address, (draft) => draft.notePlainEditor(now), noop);
+  else turns.runInternal(room.address, (draft) => draft.authors.notePlainEditor(now), noop);
 }
 
 /** Whether such a client may still come back with edits. */
@@ -31,5 +31,6 @@ function isWaitOurs({ registered }: DocumentRoom): boolean {
 }
 
 function visitedAt(entity: Entity): number {
-  return new Draft({ entity, shape: {}, writer: 0, hybridTime: entity.hybridTime }).plainEditorAt;
+  return new Draft({ entity, shape: {}, writer: 0, hybridTime: entity.hybridTime }).authors
+    .plainEditorAt;
 }

@@ -29,7 +29,8 @@ const relayShare = 1.25;
 
 /** @throws LatticeError `overloaded` if the turn's events would add to a full backlog */
 export function checkBacklogs(turn: Turn, routes: readonly Route[]): void {
-  const { feed, emitted } = turn.draft!;
+  const { feed, envelope } = turn.draft!;
+  const { emitted } = envelope;
   if (emitted.length === 0 || feed.isEmpty(tables.backlogs)) return;
   const shareMax = turn.request.metadata.outbox ? relayShare : 1;
   for (const route of routes) {

@@ -50,7 +50,13 @@ function emit(turn: Turn, { values }: TurnServices, type: string, given: unknown
   const data = encodeEvent("ctx.emit", turn.operation.function, values, { type, given });
   const draft = turn.draft!;
   const { principal } = turn.request.metadata;
-  draft.emit({ type, data, stamp: draft.hybridTime, principal, trace: turn.trace.traceparent });
+  draft.envelope.emit({
+    type,
+    data,
+    stamp: draft.hybridTime,
+    principal,
+    trace: turn.trace.traceparent,
+  });
 }
 
 /**
@@ -144,7 +150,7 @@ export function leave(
 
 function send(turn: Turn, { values }: TurnServices, source: EntityName, input: Follow): void {
   try {
-    turn.draft!.send(followCall(source, input, values));
+    turn.draft!.envelope.send(followCall(source, input, values));
   } catch (error) {
     throw turn.passOnRefusedWrite(error);
   }

@@ -191,10 +191,10 @@ export class Delivery {
 
   /** Sends all of the calls or none, and returns whether it has sent them. */
   #send(...calls: readonly SendRequest[]): boolean {
-    this.#isFull = this.#window.room === 0 || !this.#draft.canSend(...calls);
+    this.#isFull = this.#window.room === 0 || !this.#draft.envelope.canSend(...calls);
     if (this.#isFull) return false;
     for (const call of calls) {
-      this.#draft.send(call);
+      this.#draft.envelope.send(call);
       this.#window.add(call);
     }
     this.hasSent = true;

@@ -96,8 +96,8 @@ class Reports {
     const target = splitEntityName(isKey(follower) ? follower : entity.name);
     const input = this.#values.encode(missed);
     const error = { code: "failed_precondition", message: textOf(missed) };
-    if (id !== undefined) draft.discardFailed(id);
-    draft.parkUnsent({ ...target, operation: missedEventsOperation, input }, error);
+    if (id !== undefined) draft.envelope.discardFailed(id);
+    draft.envelope.parkUnsent({ ...target, operation: missedEventsOperation, input }, error);
     this.count += 1;
   }
 }

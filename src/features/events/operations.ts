@@ -140,7 +140,7 @@ function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
   if (!feed.isEmpty(tables.members)) return;
   feed.remove(tables.source, "");
   const input = services.values.encode([turn.request.address.key, id] satisfies Vacant);
-  draft.send({ ...splitEntityName(source), operation: messages.vacantOperation, input });
+  draft.envelope.send({ ...splitEntityName(source), operation: messages.vacantOperation, input });
 }
 
 /** Whether a relay holds events that it has yet to send to a subscription. */
@@ -182,7 +182,13 @@ function relay(draft: Draft, turn: Turn, services: TurnServices): void {
     feed.set(tables.source, "", (inputOf(turn, services) as Relayed)[0]);
   }
   const { principal, trace } = metadata;
-  draft.emit({ type: "", data: Uint8Array.from(input), stamp: draft.hybridTime, principal, trace });
+  draft.envelope.emit({
+    type: "",
+    data: Uint8Array.from(input),
+    stamp: draft.hybridTime,
+    principal,
+    trace,
+  });
 }
 
 /** Sends a source's state to a relay, for a follower that has missed events there. */
@@ -197,7 +203,7 @@ function answerMissed(draft: Draft, turn: Turn, services: TurnServices): void {
     .map(({ handler }) => handler);
   const data = handlers.length === 0 ? null : gapOf(turn, null, values);
   const input = values.encode([follower, handlers, next, data] satisfies Gap);
-  draft.send({
+  draft.envelope.send({
     functionName: messages.relayFunction,
     key,
     operation: messages.gapOperation,
@@ -226,7 +232,7 @@ function passGap(draft: Draft, turn: Turn, services: TurnServices): void {
     feed.set(tables.members, member, next);
     const input = values.encode([source, token, data] satisfies Heard);
     for (const handler of handlers) {
-      draft.send({ functionName, key, operation: messages.heardPrefix + handler, input });
+      draft.envelope.send({ functionName, key, operation: messages.heardPrefix + handler, input });
     }
   }
 }

@@ -26,7 +26,8 @@ import { Window } from "./window.ts";
  */
 export function pump(turn: Turn, services: EventServices, catchesUp: boolean): void {
   const draft = turn.draft!;
-  const { feed, emitted } = draft;
+  const { feed, envelope } = draft;
+  const { emitted } = envelope;
   const routes = draft.isFork ? [] : routesOf(turn.request.address, services);
   for (const { follower } of routes) feed.addCursor(follower);
   checkBacklogs(turn, routes);
@@ -91,7 +92,7 @@ export function followAgain(
   for (const [source, token] of Object.entries(followed)) {
     const follow = followOf(services, turn.request.address, token, true);
     const call = followCall(source, follow, services.values);
-    if (draft.canSend(call)) draft.send(call);
+    if (draft.envelope.canSend(call)) draft.envelope.send(call);
     else if (!draft.isFork) draft.feed.set(tables.untold, source, token);
     else {
       const message = `${turn.name} follows so many keys that it needs a majority of the owners: try again later`;
@@ -112,8 +113,8 @@ function tellSources(turn: Turn, services: EventServices): void {
       true,
     );
     const call = followCall(source, follow, services.values);
-    if (!draft.canSend(call)) return;
-    draft.send(call);
+    if (!draft.envelope.canSend(call)) return;
+    draft.envelope.send(call);
     feed.remove(tables.untold, source);
   }
 }

@@ -161,7 +161,9 @@ export function reroute(draft: Draft, turn: Turn, services: RouteServices): void
   const subscription = alike(subscriptions, type, handler)[index];
   if (subscription === undefined) throw new Error(`${follower}.${handler} does not follow ${type}`);
   for (const key of new Set(keysOf(subscription, data, address.key, services))) {
-    draft.send(callOf(entityName(follower, key), messages.onPrefix + handler, data, metadata));
+    draft.envelope.send(
+      callOf(entityName(follower, key), messages.onPrefix + handler, data, metadata),
+    );
   }
 }
 

@@ -42,7 +42,7 @@ function keep(runtime: Runtime, draft: Draft, timers: readonly TimerSetting[]): 
   const { entity } = draft;
   const owed = timers.filter(isOwed);
   for (const [index, call] of callsAfterExpiry(entity, owed.map(callOf), runtime).entries()) {
-    const { writer, number } = draft.parkUnsent(call, error);
+    const { writer, number } = draft.envelope.parkUnsent(call, error);
     const stored = entity.timers.find((timer) => isSameFiring(timer, owed[index]!));
     if (stored === undefined || stored.at > entity.expireAt!) continue;
     // The handler may have begun, so its retry keeps the ids of that firing.
@@ -60,7 +60,7 @@ function keepScheduled(runtime: Runtime, turn: Turn): void {
     .list()
     .filter((timer) => isOwed(timer) && !stored.some((other) => isSameFiring(other, timer)));
   for (const call of callsOnSameState(turn, added.map(callOf), runtime))
-    draft.parkUnsent(call, error);
+    draft.envelope.parkUnsent(call, error);
 }
 
 /** Whether a timer is a user's one-off timer. Repeating ones and those of `ctx.whileConnected` just end. */

@@ -31,7 +31,7 @@ export function expiryInTurns(services: Runtime, isAwaited: (name: EntityName) =
       expireIn: (turn) => (ms: number) => {
         const { draft } = writing(turn, "expireIn");
         checkLifetime(ms);
-        draft!.expireAt(Math.ceil(clusterMs(services) + ms));
+        draft!.expiry.set(Math.ceil(clusterMs(services) + ms));
       },
     },
     admit: (turn, entity, { degraded, confirmed }) => {
@@ -54,7 +54,7 @@ export function expiryInTurns(services: Runtime, isAwaited: (name: EntityName) =
         const ttlMs = operation.function.settings.ttlMs!;
         const latestAt =
           operation.isUpkeep === true ? expiryAfter(operation.name, draft!.entity) : Infinity;
-        draft!.keepUntil(Math.min(latestAt, Math.ceil(clusterMs(services) + ttlMs)));
+        draft!.expiry.keepUntil(Math.min(latestAt, Math.ceil(clusterMs(services) + ttlMs)));
       },
     },
   };

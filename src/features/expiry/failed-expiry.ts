@@ -121,7 +121,7 @@ export function failedExpiry({ registry, values }: Runtime) {
       const draft = turn.draft!;
       const { at, state, input } = values.decode(request.input) as unknown as Expiry;
       // Only `onExpire` works on the key itself, because it may keep the key alive.
-      if (input === undefined && draft.takeLapsed(at)) return;
+      if (input === undefined && draft.expiry.takeLapsed(at)) return;
       if (input !== undefined) turn.relayed = { from: turn.name, input };
       if (state !== undefined) return draft.showInstead(draftOf(entityOf(state, turn), turn));
       if (draft.lapsedAt > 0 && draft.entity.expireAt === at)

@@ -172,8 +172,8 @@ export class OldKeys {
     const change = (draft: Draft): void => {
       if (!this.#isWrong(draft.entity)) return;
       const expireAt = this.#expiryFor(draft.entity, since);
-      if (expireAt === undefined) draft.removeExpiry();
-      else draft.expireAt(expireAt);
+      if (expireAt === undefined) draft.expiry.remove();
+      else draft.expiry.set(expireAt);
     };
     return new Promise((resolve) => {
       turns.runInternal(addresses.ofName(name), change, ({ type }) =>

@@ -44,9 +44,9 @@ export function discard({ outbox }: Runtime, draft: Draft, turn: Turn, id: unkno
   if (parsed !== undefined && draft.outbox.getFailed(parsed) === undefined) {
     const pending =
       draft.outbox.get(parsed) ?? outbox.gather(turn).find((send) => isSameSend(send, parsed));
-    if (pending !== undefined) return draft.confirmSent([pending]);
+    if (pending !== undefined) return draft.envelope.confirm([pending]);
   }
-  draft.discardFailed(failedSend(draft, turn, id));
+  draft.envelope.discardFailed(failedSend(draft, turn, id));
 }
 
 /** Creates `discardPendingOperation`. It leaves events and the runtime's own calls alone. */
@@ -62,7 +62,7 @@ export function discardPending({ registry, values, outbox }: Runtime): TurnOpera
           !isInternalName(operation) &&
           (target === functionName || target === entityName(functionName, key)),
       );
-    draft.confirmSent(sends);
+    draft.envelope.confirm(sends);
     return sends.length;
   });
 }

@@ -44,8 +44,9 @@ export function sendsOfRetry(draft: Draft, failed: FailedSend): SendRequest[] {
 
 /** Moves a failed send back into the outbox. If it needs force, the caller must have checked for that. */
 export function resend(draft: Draft, failed: FailedSend): void {
-  for (const announcement of sendsOfRetry(draft, failed).slice(0, -1)) draft.send(announcement);
-  draft.resendFailed(failed);
+  for (const announcement of sendsOfRetry(draft, failed).slice(0, -1))
+    draft.envelope.send(announcement);
+  draft.envelope.resendFailed(failed);
 }
 
 /** Creates `announceOperation`. The sends of one commit have consecutive numbers. */

@@ -64,7 +64,7 @@ function resolveOldest(draft: Draft, request: BatchRequest): BatchResult {
     }
     const fits = isDiscard ? ids.length < batchMax : admit(sendsOfRetry(draft, send));
     if (!fits) return { ids, until, hasMore: true, needForceCount };
-    if (isDiscard) draft.discardFailed(send);
+    if (isDiscard) draft.envelope.discardFailed(send);
     else resend(draft, send);
     ids.push(sendIdText(send));
   }
@@ -80,7 +80,8 @@ function admission(draft: Draft): (sends: readonly SendRequest[]) => boolean {
   let bytesLeft = Math.min(redeliveredBytesMax - earlier.bytes, filledBytesMax - outbox.bytes);
   return (sends) => {
     // The last call may exceed the bytes that are left, or a large one would never be sent.
-    const fits = count + sends.length <= batchMax && bytesLeft > 0 && draft.canSend(...sends);
+    const fits =
+      count + sends.length <= batchMax && bytesLeft > 0 && draft.envelope.canSend(...sends);
     count += sends.length;
     for (const send of sends) bytesLeft -= sendBytes(send);
     return fits;

@@ -59,7 +59,7 @@ export function unfinishedOperations(runtime: Runtime): Record<string, TurnOpera
       const others = draft.entity.dedupe.records(clusterNow()).filter((one) => one.caller !== id);
       if (others.length > 0 && !isForced) return others[0]!.caller;
       writing(draft, turn);
-      for (const { caller } of others) draft.endCalls({ caller, ...ended });
+      for (const { caller } of others) draft.envelope.endCalls({ caller, ...ended });
       const name = { caller: id, number: 0, path: "", received: 0, settled: 0, digest: 0 };
       const until = Math.ceil(clusterNow() + lastingMs);
       draft.recordResult({ ...name, until, outcome: okOutcome(noBytes) });
@@ -69,7 +69,7 @@ export function unfinishedOperations(runtime: Runtime): Record<string, TurnOpera
       const caller = values.decode(turn.request.input) as string;
       if (!draft.entity.dedupe.knows(caller)) return;
       writing(draft, turn);
-      draft.endCalls({ caller, ...ended });
+      draft.envelope.endCalls({ caller, ...ended });
     }),
   };
 }

@@ -118,7 +118,8 @@ export async function parkDoubtful(
         toPark = deliveries;
       } else for (const delivery of deliveries) settlement.overflow.add(delivery);
     }
-    for (const delivery of toPark.splice(0, parkedAtOnce)) draft.parkUnsent(delivery, error);
+    for (const delivery of toPark.splice(0, parkedAtOnce))
+      draft.envelope.parkUnsent(delivery, error);
     return calls.length + toPark.length === 0;
   });
 }

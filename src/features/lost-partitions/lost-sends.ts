@@ -103,9 +103,9 @@ export async function settleSends(
     const withFate = (fate: Arrival) => asked.filter((entry) => arrivals.get(entry) === fate);
     const reserve = settlement.roomAt(entity);
     staged.change(name, {}, (draft) => {
-      draft.confirmSent(withFate("done"));
+      draft.envelope.confirm(withFate("done"));
       for (const entry of withFate("unknown")) {
-        if (reserve([entry])) draft.parkSent(entry, error);
+        if (reserve([entry])) draft.envelope.park(entry, error);
         else settlement.overflow.add(entry);
       }
     });
@@ -118,7 +118,7 @@ export async function settleSends(
     const choices = { isDue, takes: (call: SendRequest) => reserve([call]) };
     await staged.changeInSteps(name, (draft) => {
       const { calls, isDone } = withdrawBacklog(draft, runtime, choices);
-      for (const call of calls) draft.parkUnsent(call, error);
+      for (const call of calls) draft.envelope.parkUnsent(call, error);
       return isDone;
     });
     for (const [call, count] of callsLeft(staged.find(name)!, runtime)) {

@@ -142,6 +142,7 @@ function giveUpSome(draft: Draft, keptBytes: number): boolean {
   }
   // The stages of a chain share a caller, whose records all end with the newest.
   for (const { caller, until } of records.reverse())
-    if (callers.delete(caller)) draft.endCalls({ caller, below: 1, until: until - addedMs });
+    if (callers.delete(caller))
+      draft.envelope.endCalls({ caller, below: 1, until: until - addedMs });
   return bytes >= excess;
 }

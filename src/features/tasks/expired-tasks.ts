@@ -73,8 +73,8 @@ function endAll(runtime: Runtime, turn: Turn, records: TaskRecords): void {
     return { handler, principal, input: runtime.values.encode(endOf(task) as unknown as Value) };
   });
   for (const [at, call] of callsAfterExpiry(draft.entity, calls, runtime).entries()) {
-    if (!draft.canSend(call)) continue;
-    draft.send(call);
+    if (!draft.envelope.canSend(call)) continue;
+    draft.envelope.send(call);
     retire(runtime, draft, told[at]!, "handled");
   }
   for (const task of StoredTask.all(records)) keep(runtime, draft, task);

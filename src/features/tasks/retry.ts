@@ -55,7 +55,7 @@ export function failedTaskOperations(runtime: Runtime): Record<string, TurnOpera
         const { ttlMs } = turn.operation.function.settings;
         // The retry gives an expired key a new life.
         if (resolution === "done" && draft.hasExpired && ttlMs !== undefined)
-          draft.expireAt(Math.ceil(runtime.clusterNow() + ttlMs));
+          draft.expiry.set(Math.ceil(runtime.clusterNow() + ttlMs));
         return resolution;
       }),
     );

@@ -379,7 +379,7 @@ export class TaskDriver {
     return this.#turns.change(name, "", (_, draft) => {
       const timer = draft.entity.expiryTimer("");
       if (timer?.at === expireAt) draft.take(timer, expireAt);
-      else draft.takeLapsed(expireAt);
+      else draft.expiry.takeLapsed(expireAt);
     });
   }
 

@@ -279,7 +279,7 @@ function record(task: StoredTask, draft: Draft, { changes }: Report, runtime: Ru
   for (const change of changes) {
     if (!room.admit(change)) continue;
     // Progress renews `ttlMs`, as a change of the state does.
-    if (change.type !== "suspend" && change.type !== "stop") draft.touch();
+    if (change.type !== "suspend" && change.type !== "stop") draft.expiry.touch();
     apply(task, draft, change, runtime);
   }
 }
@@ -300,7 +300,7 @@ function apply(task: StoredTask, draft: Draft, change: Change, { clusterNow }: R
       if (task.get("output") === undefined) task.set("output", stamp);
       const { id, principal } = task.start;
       const event = { type: change.name, data: change.data, stamp, principal, trace: "" };
-      draft.emit({ ...event, task: [id, task.get("output")!] });
+      draft.envelope.emit({ ...event, task: [id, task.get("output")!] });
       return;
     }
     case "excuse":

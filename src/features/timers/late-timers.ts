@@ -25,7 +25,7 @@ export function noteOneOff(turn: Turn, timer: OneOff): void {
 export function checkLateTimers(turn: Turn): void {
   const timers = timersOfTurns.get(turn);
   const draft = turn.draft!;
-  if (timers === undefined || draft.setsExpiry || draft.lapses || draft.showsOther) return;
+  if (timers === undefined || draft.expiry.isSet || draft.lapses || draft.showsOther) return;
   const ttlMs = turn.operation.function.settings.ttlMs!;
   const expireAt = presentExpiryOf(draft);
   for (const { id, at, delayMs } of timers) {
@@ -36,7 +36,7 @@ export function checkLateTimers(turn: Turn): void {
       throw new DataError("invalid_argument", "ctx.schedule", `${what}: ${advice}`);
     }
     // The key must live to see the timer. But timers that set each other would keep it for ever.
-    if (turn.request.trigger?.caller.type !== "timer") draft.touch();
+    if (turn.request.trigger?.caller.type !== "timer") draft.expiry.touch();
   }
 }
 

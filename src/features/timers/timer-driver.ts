@@ -249,7 +249,7 @@ export class TimerDriver {
     const { clusterNow, registry } = this.#runtime;
     if (!draft.take(timer, clusterNow()) || failure === undefined) return undefined;
     const park = (call: SendRequest): SendId =>
-      draft.parkUnsent(call, failure, isDeliberate(failure));
+      draft.envelope.parkUnsent(call, failure, isDeliberate(failure));
     for (const rule of this.#rules) {
       const kept = rule.keptCall?.(timer, draft.entity);
       if (kept !== undefined) return park({ functionName, key, ...kept });
@@ -262,7 +262,7 @@ export class TimerDriver {
     const neverRan =
       failure.code === "not_found" && !registry.hasOperation(functionName, operation);
     if (!neverRan) return park(call);
-    draft.send(call);
+    draft.envelope.send(call);
     return undefined;
   }
 

@@ -419,7 +419,7 @@ export class Attempt implements RootPart, CallingPart, Holder {
     assert(isStillLed(runtime, address, turn.leadership!), "T5: a root decides in its first term");
     if (this.calls.failure !== undefined) throw this.calls.failure;
     for (const key of this.#own?.keys ?? []) key.check(openLed(runtime, key.address));
-    if (this.#written.length > 0) draft.writeLedger(this.ticket.id, this.#written);
+    if (this.#written.length > 0) draft.envelope.writeLedger(this.ticket.id, this.#written);
     turn.deadlineAt = this.#deadlineAt;
     // One commit is atomic by itself, however few copies it has.
     const acks = this.isRetriedSafely ? "kept" : turn.acks;

@@ -144,7 +144,7 @@ export class Decisions implements Chore {
     assert(isTold, "T6: a decision is kept until each key is rid of its intent");
     const change = (draft: Draft): void => {
       if (draft.entity.ledgerIfAny === undefined) return;
-      for (const { attempt } of delivered) draft.writeLedger(attempt, undefined);
+      for (const { attempt } of delivered) draft.envelope.writeLedger(attempt, undefined);
     };
     this.#runtime.turns.runInternal(delivered[0]!.root, change, ({ type }) => {
       for (const { attempt } of delivered) this.#deliveries.delete(attempt);

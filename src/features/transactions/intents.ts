@@ -168,7 +168,7 @@ export class Intents {
   #ledgerCommit({ entity, writer, usedUp }: OpenEntity, value?: Value): StateCommit {
     const { hybridTime } = entity;
     const draft = new Draft({ entity, shape: noFields, writer, usedUp, hybridTime });
-    draft.writeLedger(intentId, value);
+    draft.envelope.writeLedger(intentId, value);
     return draft.finish(this.#runtime.settings)!;
   }
 

@@ -90,7 +90,7 @@ export function reportFreed(turn: Turn): void {
     if (draft.isFork) throw needsMajority(turn);
     awaitMajority(turn);
     const call = { functionName: claimFunction, key, operation: freedOperation, input: noBytes };
-    draft.send(call, relayRoom);
+    draft.envelope.send(call, relayRoom);
   }
 }
 

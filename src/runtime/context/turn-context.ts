@@ -219,7 +219,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
     try {
       const { address, metadata } = turn.request;
       const logged = this.#services.loggedSends?.(address);
-      turn.draft!.send(request, metadata.outbox ? relayRoom : outboxRoom, logged);
+      turn.draft!.envelope.send(request, metadata.outbox ? relayRoom : outboxRoom, logged);
     } catch (error) {
       throw turn.passOnRefusedWrite(error);
     }

@@ -6,7 +6,6 @@
 import { majority } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { LatticeError } from "../../model/error.ts";
-import type { EntityName } from "../../model/ids.ts";
 import type { Random } from "../../model/random.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -19,27 +18,7 @@ import type { TurnOutcome } from "../turns/ports.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { DeliveryDispatcherOptions } from "./delivery-dispatcher.ts";
 import { retryDelayMs } from "./redelivery.ts";
-import type { Sender } from "./sender.ts";
-
-/** A call that has taken effect, or that its target has refused for good. */
-export class Answered {
-  readonly sender: Sender;
-  readonly entry: OutboxEntry;
-  readonly target: EntityName;
-  readonly error: LatticeError | undefined;
-
-  constructor(
-    sender: Sender,
-    entry: OutboxEntry,
-    target: EntityName,
-    error: LatticeError | undefined,
-  ) {
-    this.sender = sender;
-    this.entry = entry;
-    this.target = target;
-    this.error = error;
-  }
-}
+import type { Answered, Sender } from "./sender.ts";
 
 export interface ConfirmationServices extends Pick<DeliveryDispatcherOptions, "partitions"> {
   /** Timers that are cancelled when the node stops. */
@@ -99,13 +78,13 @@ export class Confirmations implements Chore {
   }
 
   /** Has a handler's commit remove the calls that linger. If it fails, they go on waiting. */
-  addTo(draft: Pick<Draft, "writer" | "confirmSent">): void {
+  addTo(draft: Pick<Draft, "writer" | "envelope">): void {
     if (!this.#isWaiting) return;
     const entries: OutboxEntry[] = [];
     // Only the calls of this term are sure not to come back once the committed outbox lacks them.
     while (this.#over[this.#carriedCount]?.entry.writer === draft.writer)
       entries.push(this.#over[this.#carriedCount++]!.entry);
-    draft.confirmSent(entries);
+    draft.envelope.confirm(entries);
   }
 
   /** Settles the calls that handlers' commits have removed. Call it when `pending` has changed. */
@@ -166,8 +145,9 @@ export class Confirmations implements Chore {
       addresses.ofName(this.#sender.name),
       (draft) => {
         for (const { entry, error } of over.filter(isRefused))
-          if (draft.outbox.pending.has(entry)) draft.parkSent(entry, error, isDeliberate(error));
-        draft.confirmSent(over.filter((call) => !isRefused(call)).map(({ entry }) => entry));
+          if (draft.outbox.pending.has(entry))
+            draft.envelope.park(entry, error, isDeliberate(error));
+        draft.envelope.confirm(over.filter((call) => !isRefused(call)).map(({ entry }) => entry));
       },
       (outcome) => this.#committed(over, outcome),
     );

@@ -77,7 +77,7 @@ export class DeliveryDispatcher {
    * Returns the cluster time by which all attempts to deliver a call must end.
    * @param deliveryDeadline the delivery deadline of the sender's partition
    */
-  endOf({ hybridTime }: OutboxEntry, deliveryDeadline: number): number {
+  endOf({ hybridTime }: Pick<OutboxEntry, "hybridTime">, deliveryDeadline: number): number {
     return Math.max(hybridTimeToMs(hybridTime) + this.#windowMs, deliveryDeadline);
   }
 

@@ -33,7 +33,7 @@ export function endInput(ended: readonly EndedCalls[]): Value {
 export function endCalls({ registry, values }: TurnServices): TurnOperation {
   const end = (draft: Draft, turn: Turn): void => {
     for (const ended of endedIn(values.decode(turn.request.input)))
-      if (draft.entity.dedupe.knows(ended.caller)) draft.endCalls(ended);
+      if (draft.entity.dedupe.knows(ended.caller)) draft.envelope.endCalls(ended);
   };
   return draftOperation(registry, end, { isUpkeep: true });
 }

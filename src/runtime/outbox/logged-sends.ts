@@ -12,7 +12,7 @@ import type { Entity } from "../../state/entity.ts";
 import { sendBytes, sequenceOfSend, type OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import type { Note } from "../../wire/replication-messages.ts";
-import type { Answered } from "./confirmations.ts";
+import type { Answered } from "./sender.ts";
 
 export class LoggedSend implements OutboxEntry {
   readonly writer: WriterId;

@@ -12,7 +12,7 @@ import type { WriterId } from "../../model/ids.ts";
 import { seenInCell, winner } from "../crdt/cell-entry.ts";
 import type { StateCommit } from "../commit.ts";
 import { asCell, type StateNode } from "../crdt/dict-node.ts";
-import { DocumentDraft } from "../drafts/document-draft.ts";
+import { DocumentDraft } from "./document-draft.ts";
 import { DocumentSection } from "./document-section.ts";
 import { applyPatches } from "./apply-patch.ts";
 import { patchesIn } from "../encoding/edits-bytes.ts";

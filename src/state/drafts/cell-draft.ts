@@ -11,7 +11,7 @@ import { copyOf } from "../../model/copy-value.ts";
 import { asCell } from "../crdt/dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
-import type { OperationList } from "./operation-list.ts";
+import type { OperationList } from "../operation-list.ts";
 import { plainOfCell, storedInRegister } from "../crdt/plain-node.ts";
 import { nothingSeen, type Seen } from "../crdt/seen.ts";
 import { showValue, storeValue, valueBytes } from "../crdt/stored-value.ts";

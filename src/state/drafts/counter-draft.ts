@@ -6,7 +6,7 @@ import { counterValue, isCounterPresent, openRun, type CounterRun } from "../crd
 import { asCounter } from "../crdt/dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
-import type { OperationList } from "./operation-list.ts";
+import type { OperationList } from "../operation-list.ts";
 
 /** Estimated bytes of a counter without its key. */
 const counterGrowth = 24;

@@ -21,7 +21,7 @@ import { Copies } from "./copies.ts";
 import { HiddenColumns } from "./hidden-columns.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import type { Path } from "../operation.ts";
-import type { OperationList } from "./operation-list.ts";
+import type { OperationList } from "../operation-list.ts";
 import type { Scope } from "./scope.ts";
 
 export interface DraftNode {

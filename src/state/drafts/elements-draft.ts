@@ -13,10 +13,10 @@ import { asCell, asDict, type DictNode, type StateNode } from "../crdt/dict-node
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
-import type { OperationList } from "./operation-list.ts";
+import type { OperationList } from "../operation-list.ts";
 import { recordOf, setOf, storedInRecord, type RecordFields } from "../crdt/plain-node.ts";
 import { RecordHandle } from "./record-handle.ts";
-import { removalAt } from "./removal-draft.ts";
+import { removalAt } from "../crdt/removal.ts";
 import type { Seen } from "../crdt/seen.ts";
 import { showValue, storeValue, valueBytes } from "../crdt/stored-value.ts";
 

@@ -12,7 +12,7 @@ import {
   type StoredEvent,
 } from "../envelope/feed.ts";
 import { sendOperation, type EndOperation, type Operation } from "../operation.ts";
-import type { OperationList } from "./operation-list.ts";
+import type { OperationList } from "../operation-list.ts";
 import {
   checkOutboxRoom,
   outboxBytesMax,
@@ -28,24 +28,35 @@ import type { FailedSend, SendFailure } from "../envelope/parked-sends.ts";
 import { hasSpareRoom } from "../envelope/spare-room.ts";
 import { collectFields, type WholeEnvelope } from "../whole-state.ts";
 import type { Scope } from "./scope.ts";
-import type { SendId, SendRequest } from "../envelope/send.ts";
+import { requestOf, type SendId, type SendRequest } from "../envelope/send.ts";
+import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import { ledgerChange } from "../envelope/ledger.ts";
 
 const noLoad: SendLoad = { count: 0, bytes: 0 };
 
+/** What the turn's commit will have. */
+interface NextCommit {
+  readonly sequence: number;
+  readonly hybridTime: HybridTime;
+}
+
+type Cause = Pick<SendFailure, "code" | "message">;
+
 export class EnvelopeDraft {
   readonly emitted: StoredEvent[] = [];
   feed: Feed | undefined = undefined;
   readonly #scope: Scope;
+  readonly #commit: NextCommit;
   readonly #operations: Operation[] = [];
   #adopted: WholeEnvelope["apart"] | undefined = undefined;
   #sends = 0;
   #sendBytes = 0;
   #emittedBytes = 0;
 
-  constructor(scope: Scope) {
+  constructor(scope: Scope, commit: NextCommit) {
     this.#scope = scope;
+    this.#commit = commit;
   }
 
   /** Whether the turn has sent a call or emitted an event. */
@@ -61,6 +72,10 @@ export class EnvelopeDraft {
     this.#add({ type: "end", caller, below, until });
   }
 
+  /**
+   * Buffers an event, to be added to the entity's feed when the turn ends.
+   * @throws DataError `too_large` if the turn emits too many bytes
+   */
   emit(event: StoredEvent): void {
     const bytes = this.#emittedBytes + eventBytes(event);
     if (bytes > limits.emittedBytesMax) {
@@ -71,7 +86,8 @@ export class EnvelopeDraft {
     this.emitted.push(event);
   }
 
-  canSend(requests: readonly SendRequest[]): boolean {
+  /** Whether the outbox has room for all of `requests`. */
+  canSend(...requests: readonly SendRequest[]): boolean {
     let count = this.#sends;
     let bytes = this.#scope.entity.outbox.bytes + this.#sendBytes;
     return requests.every((request) => {
@@ -81,6 +97,11 @@ export class EnvelopeDraft {
     });
   }
 
+  /**
+   * Puts a call into the outbox.
+   * @param logged the entity's sends that are in its partition's log, and take up room too
+   * @throws LatticeError `overloaded` if it is full
+   */
   send(request: SendRequest, room = outboxRoom, logged = noLoad): void {
     const bytes = this.#sendBytes + sendBytes(request);
     const { outbox } = this.#scope.entity;
@@ -101,18 +122,23 @@ export class EnvelopeDraft {
     this.#sendBytes = bytes;
   }
 
-  /** Adds a send even to a full outbox, and returns its number in the commit `sequence`. */
-  sendUnchecked(request: SendRequest, sequence: number): number {
+  /** Adds a call that is parked at once, and so needs no room. */
+  parkUnsent(request: SendRequest, cause: Cause, isRefusal = false): SendId {
     const index = this.#sends++;
     this.#add(sendOperation(index, request));
     this.#sendBytes += sendBytes(request);
-    return sequence * sendsPerCommitMax + index;
+    const number = this.#commit.sequence * sendsPerCommitMax + index;
+    const id = { writer: this.#scope.writer, number };
+    this.park(id, cause, isRefusal);
+    return id;
   }
 
+  /** Puts sends from the partition's log into the outbox, where they keep their ids. */
   moveIn(entries: readonly OutboxEntry[]): void {
     this.#add({ type: "outbox", entries, failed: [], isMove: true });
   }
 
+  /** Removes delivered calls from the outbox. */
   confirm(ids: readonly SendId[]): void {
     if (ids.length === 0) return;
     const pairs: number[] = [];
@@ -120,18 +146,37 @@ export class EnvelopeDraft {
     this.#add({ type: "confirm", ids: pairs });
   }
 
-  park({ writer, number }: SendId, failure: SendFailure): void {
+  /** Stops delivering a call that has failed, and keeps it until it is retried or discarded. */
+  park(id: SendId, { code, message }: Cause, isRefusal = false): void {
+    const failedAt = this.#commit.hybridTime;
+    this.#park(id, { failedAt, code, message, ...(isRefusal && { isRefusal }) });
+  }
+
+  #park({ writer, number }: SendId, failure: SendFailure): void {
     this.#add({ type: "park", writer, number, ...failure });
   }
 
+  /** Writes an entry of the ledger, or removes it. */
   writeLedger(id: string, value: Value | undefined): void {
     this.#add(ledgerChange(this.#scope.entity, this.#scope.writer, id, value));
   }
 
+  /** Discards a failed send. Returns false if there is none with this id. */
+  discardFailed(id: SendId): boolean {
+    return this.#discard(id) !== undefined;
+  }
+
   /**
-   * Discards a failed send. Returns the call, or `undefined` if there is none with this id.
+   * Moves a failed send back into the outbox. Returns false if there is none with this id.
+   * @throws LatticeError `overloaded` if the outbox is full
    */
-  discard(id: SendId): FailedSend | undefined {
+  resendFailed(id: SendId): boolean {
+    const failed = this.#discard(id);
+    if (failed !== undefined) this.send(requestOf(failed));
+    return failed !== undefined;
+  }
+
+  #discard(id: SendId): FailedSend | undefined {
     const { outbox } = this.#scope.entity;
     const send = outbox.getFailed(id);
     if (send === undefined) return undefined;
@@ -151,13 +196,13 @@ export class EnvelopeDraft {
 
   /**
    * Imports the deduplication records, outgoing calls and event feed that the entity had in another
-   * cluster.
+   * cluster. This entity must have none of its own.
    */
   adopt({ records, entries: pending, failed, parked, apart }: WholeEnvelope): void {
     const entries = [...pending, ...parked.sends];
     for (const call of records) this.#add({ type: "record", call });
     if (entries.length + failed.length > 0) this.#add({ type: "outbox", entries, failed });
-    for (const send of parked.sends) this.park(send, send);
+    for (const send of parked.sends) this.#park(send, send);
     if (parked.losses.total > 0) this.#add({ type: "losses", ...parked.losses });
     this.#adopted = apart;
   }

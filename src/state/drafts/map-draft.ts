@@ -10,9 +10,9 @@ import type { AnyKind } from "../any-kind.ts";
 import { Place, type Container, type DraftNode } from "./draft-node.ts";
 import { guardHandles, handedOut } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
-import type { OperationList } from "./operation-list.ts";
+import type { OperationList } from "../operation-list.ts";
 import { plainOfNode, recordOf } from "../crdt/plain-node.ts";
-import { removalAt } from "./removal-draft.ts";
+import { removalAt } from "../crdt/removal.ts";
 
 /** Creates the draft of a map's entry. It is passed in because maps can contain maps. */
 export type MakeDraft = (place: Place) => DraftNode;

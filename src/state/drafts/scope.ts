@@ -7,7 +7,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { WriterId } from "../../model/ids.ts";
 import type { Copies } from "./copies.ts";
 import { isPresent, type StateNode } from "../crdt/dict-node.ts";
-import type { DocumentDraft } from "./document-draft.ts";
+import type { DocumentDraft } from "../documents/document-draft.ts";
 import type { HiddenColumns } from "./hidden-columns.ts";
 import type { Entity } from "../entity.ts";
 import type { Path } from "../operation.ts";

@@ -12,7 +12,7 @@ import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { copyOf } from "../../model/copy-value.ts";
 import { anyItem, type Steps } from "./copies.ts";
-import { DocumentDraft } from "./document-draft.ts";
+import { DocumentDraft } from "../documents/document-draft.ts";
 import { DocumentSection } from "../documents/document-section.ts";
 import { deleteText, insertText } from "../documents/text.ts";
 import { deleteAll, rootOf } from "../documents/tree.ts";

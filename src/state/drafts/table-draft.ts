@@ -28,8 +28,8 @@ import { TableNode } from "../tables/table-node.ts";
 import { copyOf } from "../../model/copy-value.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
-import type { OperationList } from "./operation-list.ts";
-import { removalAt } from "./removal-draft.ts";
+import type { OperationList } from "../operation-list.ts";
+import { removalAt } from "../crdt/removal.ts";
 import { checkRowSize, tableLimits } from "./table-budget.ts";
 
 interface Change {

@@ -6,7 +6,7 @@ import { crdt } from "../../definition/kinds.ts";
 import { Place } from "./draft-node.ts";
 import { ElementsDraft } from "./elements-draft.ts";
 import { timersField } from "../crdt/field-tag.ts";
-import type { OperationList } from "./operation-list.ts";
+import type { OperationList } from "../operation-list.ts";
 import type { Scope } from "./scope.ts";
 import {
   compareTimers,

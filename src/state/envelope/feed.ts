@@ -19,12 +19,18 @@
 import type { WriterId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
-import { entriesOf, seenInCell, winner, type CellEntry } from "../crdt/cell-entry.ts";
+import {
+  entriesOf,
+  seenInCell,
+  winner,
+  type CellEntry,
+  type EntryFields,
+} from "../crdt/cell-entry.ts";
 import type { Contents } from "../crdt/contents.ts";
 import { asCell, asDict, type DictNode } from "../crdt/dict-node.ts";
 import { feedField } from "../crdt/field-tag.ts";
-import type { OperationList } from "../drafts/operation-list.ts";
-import type { Operation } from "../operation.ts";
+import type { OperationList } from "../operation-list.ts";
+import type { Operation, Path } from "../operation.ts";
 import type { SendRequest } from "./send.ts";
 
 /** The most calls with events in an outbox. They do not count toward the limit on other calls. */
@@ -79,6 +85,7 @@ const unplacedTable = "unplaced";
 const subscriptionTables = /^(relays |members$|source$)/;
 /** The estimated size of a stored event, excluding its payload. */
 const eventOverheadBytes = 128;
+const smallEventBytesMax = 1024;
 
 /** An entity's stored event feed, overlaid with the changes of one turn. */
 export class Feed {
@@ -447,6 +454,12 @@ export function notesDeletion(operation: Operation): boolean {
   if (operation.type !== "write") return false;
   const [field, table, key] = operation.path;
   return field === feedField && table === headTable && key === deletedKey;
+}
+
+/** Whether an entry is an event whose objects would take more memory than its payload. */
+export function isSmallEvent([field]: Path, { bytes, value }: EntryFields): boolean {
+  if (field !== feedField || bytes > smallEventBytesMax) return false;
+  return Array.isArray(value) && value[1] instanceof Uint8Array;
 }
 
 export function eventBytes({ data }: StoredEvent): number {

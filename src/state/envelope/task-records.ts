@@ -17,7 +17,7 @@ import {
 } from "../crdt/dict-node.ts";
 import { taskRecordsField } from "../crdt/field-tag.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
-import type { OperationList } from "../drafts/operation-list.ts";
+import type { OperationList } from "../operation-list.ts";
 
 /** A task with any of these entries needs its primary's attention. */
 const activeEntries = ["claim", "end", "cancel", "obstacle"];

@@ -7,7 +7,7 @@ import type { WriterId } from "../../model/ids.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
 import { feedField } from "../crdt/field-tag.ts";
-import { OperationList } from "../drafts/operation-list.ts";
+import { OperationList } from "../operation-list.ts";
 import type { Entity } from "../entity.ts";
 import {
   exactStamp,

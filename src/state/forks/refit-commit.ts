@@ -11,7 +11,7 @@ import { StateCommit } from "../commit.ts";
 import { refittedEdits, renamingDocument } from "../documents/refit.ts";
 import { timersField } from "../crdt/field-tag.ts";
 import type { Seen } from "../crdt/seen.ts";
-import { removalAt } from "../drafts/removal-draft.ts";
+import { removalAt } from "../crdt/removal.ts";
 import { writeDelta } from "../encoding/delta-bytes.ts";
 import {
   exactStamp,

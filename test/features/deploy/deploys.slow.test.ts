@@ -238,7 +238,7 @@ test("a send cannot change code, whatever a restore has put into an outbox", asy
   };
   parts.turns.runInternal(
     parts.addresses.of("greeter", key),
-    (draft) => draft.send(send),
+    (draft) => draft.envelope.send(send),
     () => undefined,
   );
   await stage.sleep(15_000);

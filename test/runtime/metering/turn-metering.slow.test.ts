@@ -191,7 +191,7 @@ test("what is refused before its turn, and what the system does itself, is not c
   s.turns.runInternal(
     new EntityAddress("box", "a", 0),
     (draft) => {
-      draft.endCalls({ caller: "c", below: 1, until: 1 });
+      draft.envelope.endCalls({ caller: "c", below: 1, until: 1 });
     },
     () => undefined,
   );

@@ -37,7 +37,7 @@ function sent(writers: readonly number[], name = "cart/alice"): Entity {
     const hybridTime = entity.hybridTime + 1;
     const draft = new Draft({ entity, shape: {}, writer, hybridTime });
     const input = new Uint8Array(0);
-    draft.send({ functionName: "shop", key: `of-${writer}`, operation: "sell", input });
+    draft.envelope.send({ functionName: "shop", key: `of-${writer}`, operation: "sell", input });
     entity.apply(draft.finish()!);
   }
   return entity;
@@ -165,7 +165,7 @@ test("what was delivered before is not made again while the word of it waits to 
   const { time, committed, calls, retries, replica } = stage(entity);
   const newest = entity.clone();
   const draft = new Draft({ entity: newest, shape: {}, writer: 4, hybridTime: 9 });
-  draft.confirmSent(entity.outbox.entries.filter(({ writer }) => writer === 4));
+  draft.envelope.confirm(entity.outbox.entries.filter(({ writer }) => writer === 4));
   newest.apply(draft.finish()!);
   replica.tip = () => newest;
   committed(entity);

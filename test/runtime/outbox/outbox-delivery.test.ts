@@ -101,8 +101,10 @@ class Stage {
     let refused = 0;
     change({
       outbox: { pending: { has: () => true } },
-      confirmSent: (sent: readonly SendId[]) => ids.push(...sent.map(({ number }) => number)),
-      parkSent: ({ number }: SendId) => (refused += Number(ids.push(number) > 0)),
+      envelope: {
+        confirm: (sent: readonly SendId[]) => ids.push(...sent.map(({ number }) => number)),
+        park: ({ number }: SendId) => (refused += Number(ids.push(number) > 0)),
+      },
     });
     const done = (isHeld: boolean | undefined): void =>
       end(isHeld === undefined ? { type: "failed" } : { type: "ok", copies: isHeld ? 2 : 1 });
@@ -112,8 +114,8 @@ class Stage {
   /** Returns the calls that the commit of a sending handler would remove. */
   carry(writer = 7): number[] {
     const ids: SendId[] = [];
-    const confirmSent = (more: readonly SendId[]) => void ids.push(...more);
-    const draft = { hasOutput: true, writer, confirmSent };
+    const confirm = (more: readonly SendId[]) => void ids.push(...more);
+    const draft = { hasOutput: true, writer, envelope: { confirm } };
     this.#hooks.beforeCommit!(
       {
         draft,

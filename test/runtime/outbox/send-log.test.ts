@@ -59,13 +59,13 @@ async function open(t: TestContext) {
     key,
     sender: cluster.primaryOf("till", key),
     /** Sells without a break, and returns how often any copy has put a send into an outbox meanwhile. */
-    async sellFor(ms: number) {
+    sellFor: async (ms: number) => {
       mock.resetCalls();
       for (const until = cluster.time.now + ms; cluster.time.now < until; soldCount += 4)
         await Promise.all([handle.sell(), handle.sell(), handle.sell(), handle.sell()]);
       return mock.callCount();
     },
-    async expectEachOnceAndInOrder() {
+    expectEachOnceAndInOrder: async () => {
       await cluster.settled();
       assert.deepEqual(await cluster.client.get("ledger", "all").tally(), [soldCount, 0]);
     },

@@ -319,7 +319,7 @@ test("the system's own changes take their turn behind handlers", async () => {
   s.turns.runInternal(
     new EntityAddress("box", "a", 0),
     (draft) => {
-      draft.endCalls({ caller: "c", below: 1, until: 1 });
+      draft.envelope.endCalls({ caller: "c", below: 1, until: 1 });
       ends.push("ran");
     },
     (outcome) => ends.push(outcome.type),

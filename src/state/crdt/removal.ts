@@ -2,13 +2,13 @@
  * Builds the operation that removes the state at a path. It covers only the writes that the turn
  * has seen.
  */
-import { dotsOf } from "../crdt/cell-entry.ts";
-import { runsOf } from "../crdt/counter-run.ts";
-import type { CausalVector } from "../crdt/causal-vector.ts";
-import { isPresent, type StateNode } from "../crdt/dict-node.ts";
+import { dotsOf } from "./cell-entry.ts";
+import { runsOf } from "./counter-run.ts";
+import type { CausalVector } from "./causal-vector.ts";
+import { isPresent, type StateNode } from "./dict-node.ts";
 import type { Floor, Path, RemoveOperation } from "../operation.ts";
 import type { WriterId } from "../../model/ids.ts";
-import { seenByAll, type Seen } from "../crdt/seen.ts";
+import { seenByAll, type Seen } from "./seen.ts";
 
 interface Remover {
   readonly entity: { readonly context: CausalVector };

@@ -13,18 +13,13 @@ import {
   documentBytesMax,
   type DocumentSection,
   type WorkingDocument,
-} from "../documents/document-section.ts";
-import { applyChecked, checkUpdate, newItemsOf, type Author } from "../documents/editor-update.ts";
-import { patchesOf, type Patches } from "../documents/patch.ts";
-import { deleteRestored } from "../documents/restored-keys.ts";
-import { Step } from "../documents/step.ts";
+} from "./document-section.ts";
+import { applyChecked, checkUpdate, newItemsOf, type Author } from "./editor-update.ts";
+import { patchesOf, type Patches } from "./patch.ts";
+import { deleteRestored } from "./restored-keys.ts";
+import { Step } from "./step.ts";
 import { editsOf, type Edits } from "../encoding/edits-bytes.ts";
-import {
-  contentBytesOf,
-  freshDocument,
-  outweighs,
-  type HistoryRule,
-} from "../documents/fresh-document.ts";
+import { contentBytesOf, freshDocument, outweighs, type HistoryRule } from "./fresh-document.ts";
 import { requireYjs } from "../yjs.ts";
 
 /** The size limit of a document including its edit history. */

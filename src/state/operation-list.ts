@@ -2,7 +2,7 @@
  * A reusable buffer that collects a draft's operations for its commit. A new array per turn would
  * allocate 17 slots on its first `push`, while most turns have two operations.
  */
-import type { Operation } from "../operation.ts";
+import type { Operation } from "./operation.ts";
 
 export class OperationList {
   readonly #items: (Operation | undefined)[] = [];
