@@ -10,6 +10,7 @@ import { bulkBench } from "./cluster/bulk/bench.ts";
 import { coldKeysBench } from "./cluster/cold-keys/bench.ts";
 import { comparisons } from "./cluster/comparisons.ts";
 import { everydayBench } from "./cluster/everyday/bench.ts";
+import { residentBench } from "./cluster/resident/bench.ts";
 import { idleBench } from "./cluster/idle/bench.ts";
 import { liveListsBench } from "./cluster/live-lists/bench.ts";
 import { realworldBench } from "./cluster/realworld/bench.ts";
@@ -200,6 +201,8 @@ async function moreTargets(bench: ClusterBench, options: BenchArguments) {
       return (await import("./cluster/bulk/targets.ts")).measureBulk(options, smoke);
     case idleBench.name:
       return (await import("./cluster/idle/targets.ts")).measureIdle(options, smoke);
+    case residentBench.name:
+      return (await import("./cluster/resident/targets.ts")).measureResident(smoke);
     case everydayBench.name:
       return (await import("./cluster/everyday/targets.ts")).measureEveryday(options);
     default:

@@ -19,6 +19,7 @@ import { liveListsBench } from "./live-lists/bench.ts";
 import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { realworldBench } from "./realworld/bench.ts";
+import { residentBench } from "./resident/bench.ts";
 import { scaleOutBenches } from "./scale-out/bench.ts";
 import { signInBench } from "./sign-in-bench.ts";
 import { specimensBench } from "./specimens-bench.ts";
@@ -466,6 +467,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   storedKeysBench,
   bulkBench,
   idleBench,
+  residentBench,
   everydayBench,
   liveListsBench,
   coldKeysBench,

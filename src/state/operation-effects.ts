@@ -11,9 +11,11 @@ import type { EntryFields } from "./crdt/cell-entry.ts";
 import type { StateCommit } from "./commit.ts";
 import { Contents } from "./crdt/contents.ts";
 import { DedupeTable } from "./envelope/dedupe.ts";
+import { isSmallEvent } from "./envelope/feed.ts";
 import { DocumentSection } from "./documents/document-section.ts";
 import { EncodedWrite } from "./encoding/encoded-write.ts";
 import { LazyCell } from "./encoding/lazy-cell.ts";
+import { PackedCell } from "./encoding/packed-cell.ts";
 import type { EntityParts } from "./entity-parts.ts";
 import { documentField, feedField, ledgerField } from "./crdt/field-tag.ts";
 import { commitOf, holds } from "./migrations.ts";
@@ -112,7 +114,10 @@ function performApart(parts: EntityParts, commit: StateCommit, operation: ApartO
       : (parts.ledgerIfAny ??= new Contents());
   const removal = removalOf(parts, commit, operation.seen);
   if (operation.type === "remove") part.remove(path, removal);
-  else part.write(path, removal, entryOf(commit, operation));
+  else {
+    const entry = entryOf(commit, operation);
+    part.write(path, removal, isSmallEvent(path, entry) ? new PackedCell(entry) : entry);
+  }
   if (parts.ledgerIfAny?.fieldCount === 0) parts.ledgerIfAny = undefined;
 }
 

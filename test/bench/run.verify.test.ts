@@ -70,11 +70,20 @@ test("benches of every kind run in their smoke size, and write what they found",
 });
 
 test("carts, stored keys and an idle node are measured in their smoke size", () => {
-  const { stdout, stderr } = bench("carts", "stored-keys", "idle", ...smallest, "--ms", "20");
+  const { stdout, stderr } = bench(
+    "carts",
+    "stored-keys",
+    "idle",
+    "resident",
+    ...smallest,
+    "--ms",
+    "20",
+  );
   assert.doesNotMatch(stderr, /failed|did not start/);
   assert.match(stdout, /carts-by-http +show a table of 20/);
   assert.match(stdout, /last 50 rows: .* (met|missed)$/m);
   assert.match(stdout, /% of a core .* (met|missed)$/m);
+  assert.match(stdout, /MiB resident .* (met|missed)$/m);
 });
 
 test("the job and the loop change all their keys in the smoke size", () => {

@@ -1,14 +1,16 @@
 /**
  * Deletes expired entities. They are already invisible, so there is no hurry: the primary first
- * marks them as lapsed (the turn of `onExpire` does that, if there is one), and deletes them a day
- * later. If a wrong clock caused the expiry, correcting it within that day brings the state back.
+ * marks them as lapsed (the turn of `onExpire` does that, if there is one), and deletes them minutes
+ * later. It waits up to a day if the state may yet be needed: because a node that is cut off may have kept
+ * the key alive, or because a clock that has jumped ahead may be corrected.
  *
- *     expired ─▶ lapsed ── a day ──▶ deleted ── an hour ──▶ forgotten, like any deleted entity
+ *     expired ─▶ lapsed ── minutes, or a day ──▶ deleted ── an hour ──▶ forgotten, like any deleted entity
  *
  * Finding them takes a scan of a partition. Only partitions with something due are scanned, in
  * batches, each of which waits for the previous one to commit. A packed entity is judged by its
  * summary, and read only when it is due.
  */
+import { isFinal } from "../../membership/member.ts";
 import { expireOperation } from "../../definition/expiry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
@@ -21,8 +23,10 @@ import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { hasWorkLeft } from "./failed-expiry.ts";
 
-/** How long expired entities are kept. */
+/** How long expired entities are kept if their state may be needed again. */
 const lapsedKeptMs = 24 * 60 * 60 * 1_000;
+/** How long they are kept otherwise. It is ample for marking a key that has expired, and for a merge after a split. */
+const briefMs = 5 * 60 * 1_000;
 /** The minimum time between two scans of a partition for expired entities. */
 const sweepMs = 60_000;
 /** How many expired entities of a partition are processed in one batch. */
@@ -50,6 +54,8 @@ export class ExpirySweep {
   readonly #jobs = new Map<PartitionId, Job>();
   readonly #passes = new Map<PartitionId, Pass>();
   readonly #scan: PacedScan<PartitionId>;
+  /** When a link to another node last came up or broke, on the monotonic clock. */
+  #linksChangedAt = -Infinity;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -74,6 +80,10 @@ export class ExpirySweep {
       if (dueAt === Infinity || this.#passes.has(partition)) continue;
       if (this.#runtime.memory.isTight(partition)) this.#scan.add(partition);
     }
+  }
+
+  linksChanged(): void {
+    this.#linksChangedAt = this.#runtime.platform.clock.now();
   }
 
   /** Stops sweeping a partition that this node no longer leads. */
@@ -158,15 +168,33 @@ export class ExpirySweep {
   #nextStepAt(partition: PartitionId, name: EntityName, expiry: Expiry): number {
     const { expireAt = Infinity, lapsedAt } = expiry;
     if (expireAt === Infinity) return Infinity;
-    const { registry, memory } = this.#runtime;
-    if (lapsedAt > 0) {
-      const keptMs = memory.isTight(partition) ? 0 : this.#keptMs;
-      return Math.max(expireAt, hybridTimeToMs(lapsedAt) + keptMs);
-    }
+    const { registry } = this.#runtime;
+    if (lapsedAt > 0)
+      return Math.max(expireAt, this.#deletionAt(partition, expireAt, hybridTimeToMs(lapsedAt)));
     const { functionName } = splitEntityName(name);
     const isOurs =
       registry.has(functionName) && !registry.hasOperation(functionName, expireOperation);
     return isOurs ? expireAt : Infinity;
+  }
+
+  #deletionAt(partition: PartitionId, expireAt: number, lapsedMs: number): number {
+    const { memory, clusterNow } = this.#runtime;
+    if (memory.isTight(partition)) return lapsedMs;
+    const latestAt = lapsedMs + this.#keptMs;
+    // After a jump of the clock, keys are marked long after they seem to have expired.
+    if (lapsedMs - expireAt > briefMs) return latestAt;
+    const earliestAt = this.#mayMerge() ? clusterNow() + briefMs : -Infinity;
+    return Math.min(latestAt, Math.max(earliestAt, lapsedMs + briefMs));
+  }
+
+  /** Whether another node may hold changes that it has made without a majority. */
+  #mayMerge(): boolean {
+    const { cluster, requests, platform } = this.#runtime;
+    if (platform.clock.now() - this.#linksChangedAt < briefMs || cluster.unheard.size > 0)
+      return true;
+    for (const [node, { status }] of cluster.members)
+      if (!isFinal(status) && !requests.reaches(node)) return true;
+    return false;
   }
 
   #step(partition: PartitionId, entity: Entity, now: number): void {

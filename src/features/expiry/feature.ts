@@ -41,6 +41,7 @@ export const expiryFeature: Feature = (runtime) => {
     reports: { oldKeys: () => oldKeys.counts },
     onNode: ({ type }) => {
       if (type === "memory-short") sweep.makeRoom();
+      else if (type === "linked" || type === "unlinked") sweep.linksChanged();
     },
   };
 };

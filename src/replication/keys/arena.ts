@@ -1,12 +1,13 @@
 /**
- * The memory of packed records: a few large pages, addressed as one. An offset holds a page's number
+ * The memory of packed records: pages of equal size, addressed as one. An offset holds a page's number
  * and a position in that page. So growing copies one page at most, and old pages can be emptied
  * a few records at a time, while all other offsets stay valid.
  */
 import { assert } from "../../model/assert.ts";
 import { noBytes } from "../../model/empty.ts";
 
-const pageBits = 20;
+/** Only a partition's first page grows, because the allocator seldom finds a use for what that leaves behind. */
+const pageBits = 16;
 const pageBytes = 2 ** pageBits;
 const inPage = pageBytes - 1;
 /** Offsets are stored in 32 bits. */

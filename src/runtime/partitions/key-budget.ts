@@ -24,6 +24,13 @@ interface Budget {
   readonly packedBytes: number;
 }
 
+/**
+ * However much memory there is, no more keys than this stay awake. A small key takes three times as much
+ * then, and every collection of garbage has to visit its objects.
+ */
+const awakeKeysMax = 65_536;
+/** What one of those counts as, when the work of packing them is divided into steps. */
+const smallKeyBytes = 700;
 /** One step frees about this much at most, so that it does not block the event loop. */
 const stepBytes = 4 * 1024 * 1024;
 /** A partition packs about this much before the step looks at the clock: some hundred small keys. */
@@ -86,6 +93,8 @@ export class KeyBudget {
   readonly totals: KeyTotals;
   readonly #options: KeyBudgetOptions;
   readonly #awake: Tier;
+  /** The awake keys again, by their number. */
+  readonly #counted: Tier;
   readonly #packed: Tier;
   readonly #changed: Record<keyof typeof changeShares, Tier>;
   /** The size of the packed keys when memory ran out, or `undefined` unless `isExhausted`. */
@@ -102,6 +111,15 @@ export class KeyBudget {
       node,
       (memory) => memory.awakeBytes,
       (keys, bytes) => keys.pack(Math.min(bytes, packedAtOnceBytes), isBusy),
+    );
+    this.#counted = new Tier(
+      node,
+      (memory) => memory.awakeKeys * smallKeyBytes,
+      (keys, bytes) => {
+        const before = keys.memory.awakeKeys;
+        keys.pack(Math.min(bytes, packedAtOnceBytes), isBusy);
+        return (before - keys.memory.awakeKeys) * smallKeyBytes;
+      },
     );
     this.#packed = new Tier(
       node,
@@ -173,7 +191,8 @@ export class KeyBudget {
     this.#isCrowded =
       this.totals.sum.awakeBytes > crowdedShare.budget * awakeBytes ||
       watch().share > crowdedShare.memory;
-    const packsMore = this.#awake.shrinkTo(awakeBytes);
+    const packsMore =
+      this.#awake.shrinkTo(awakeBytes) || this.#counted.shrinkTo(awakeKeysMax * smallKeyBytes);
     this.#stopIfOverrun();
     if (disk?.mayEvict !== true) return packsMore;
     // Evicting fills the disk's backlog, so a large excess has to leave bit by bit.
@@ -208,6 +227,7 @@ export class KeyBudget {
   /** Lets the next step look again at keys that could not be freed before. */
   retry(): void {
     this.#awake.stuckBytes = 0;
+    this.#counted.stuckBytes = 0;
     this.#changed.cheap.stuckBytes = 0;
   }
 

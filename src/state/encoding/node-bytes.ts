@@ -17,6 +17,7 @@ import { LayeredMap } from "../crdt/layered-map.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 import { decoding, malformed } from "./damage.ts";
 import { LazyCell } from "./lazy-cell.ts";
+import { PackedCell } from "./packed-cell.ts";
 import * as scalars from "./scalar-bytes.ts";
 
 /** Smaller fields are decoded at once, which is cheaper than keeping their bytes. Tests lower it. */
@@ -159,7 +160,8 @@ function writeCell(writing: NodeWriting, cell: CellEntry): void {
 }
 
 function encodedValue(entry: CellEntry, encoded: EncodedValues | undefined): Uint8Array {
-  const unused = entry instanceof LazyCell ? entry.encoded : undefined;
+  const isEncoded = entry instanceof LazyCell || entry instanceof PackedCell;
+  const unused = isEncoded ? entry.encoded : undefined;
   if (unused !== undefined) return unused;
   const { value } = entry;
   const isCostly =

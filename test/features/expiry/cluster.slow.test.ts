@@ -245,7 +245,7 @@ test("what one side of a split keeps, the other does not end", async () => {
   assert.deepEqual([await a.count(), await b.count()], [2, 2]);
 });
 
-test("an expired entity is removed a day later, and nobody notices", async () => {
+test("an expired entity is removed within minutes, and nobody notices", async () => {
   const cluster = await SimulatedCluster.create({ functions, seed: 10, partitionCount: 1 });
   cluster.start("a", { join: [] });
   const { time } = cluster;
@@ -258,13 +258,36 @@ test("an expired entity is removed a day later, and nobody notices", async () =>
   await time.settled(client.get("cart", "kept").keep());
   const names = (): readonly string[] => [...(partitions.replica(0)?.entityNames() ?? [])].sort();
   const stateOf = (name: string): number => partitions.replica(0)!.stateBytes(name);
-  await time.sleep(dayMs - minuteMs);
+  await time.sleep(4 * minuteMs);
   assert.ok(stateOf("cart/gone") > 0 && stateOf("reservation/gone") > 0);
   await time.sleep(10 * minuteMs);
   assert.deepEqual([stateOf("cart/gone"), stateOf("reservation/gone")], [0, 0]);
   await time.sleep(60 * minuteMs);
   assert.deepEqual(names(), ["cart/kept", "shop/main"]);
   assert.equal(await time.settled(client.get("cart", "gone").count()), 0);
+});
+
+test("an expired entity stays while a node is cut off, whose side may keep it alive", async () => {
+  const cluster = await SimulatedCluster.create({ functions, seed: 12, partitionCount: 1 });
+  const { time } = cluster;
+  for (const id of ["a", "b", "c"]) {
+    cluster.start(id, { join: id === "a" ? [] : ["a"] });
+    await time.sleep(5_000);
+  }
+  const client = await time.settled(cluster.connect<typeof functions>(["a"]));
+  await time.settled(client.get("cart", "mine").add("tea"));
+  const replicas = cluster.running().map(({ parts }) => parts.partitions.replica(0)!);
+  const primary = replicas.find(({ role }) => role === "primary")!;
+  const away = ["a", "b", "c"][replicas.findLastIndex((replica) => replica !== primary)]!;
+  cluster.network.split(
+    [away],
+    ["a", "b", "c"].filter((id) => id !== away),
+  );
+  await time.sleep(30 * minuteMs);
+  assert.ok(primary.stateBytes("cart/mine") > 0);
+  cluster.network.heal();
+  await time.sleep(20 * minuteMs);
+  assert.equal(primary.stateBytes("cart/mine"), 0);
 });
 
 slowTest("a clock that is a year ahead for some hours ends nothing for good", async () => {
