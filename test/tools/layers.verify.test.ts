@@ -126,7 +126,7 @@ function cruise(): ReadonlyMap<string, readonly string[]> {
   symlinkSync(path.join(repositoryRoot, "node_modules"), path.join(tree, "node_modules"));
   const tool = path.join(
     repositoryRoot,
-    "node_modules/dependency-cruiser/bin/dependency-cruise.mjs",
+    "node_modules/dependency-cruiser/bin/dependency-cruiser.mjs",
   );
   const config = path.join(repositoryRoot, "scripts/config/layers.cjs");
   const { stdout, stderr } = spawnSync(
@@ -169,7 +169,7 @@ test("the command that npm run layers runs fails on a violation and passes witho
   assert.match(manifest.scripts["layers"] ?? "", /depcruise --config scripts\/config\/layers\.cjs/);
   const tool = path.join(
     repositoryRoot,
-    "node_modules/dependency-cruiser/bin/dependency-cruise.mjs",
+    "node_modules/dependency-cruiser/bin/dependency-cruiser.mjs",
   );
   const config = path.join(repositoryRoot, "scripts/config/layers.cjs");
   const run = (...files: string[]) =>

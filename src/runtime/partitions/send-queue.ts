@@ -64,6 +64,12 @@ export class SendQueue {
   /** The transfer that has begun. There is only one, as the receiver holds its pieces in memory. */
   #begun: Transfer | undefined = undefined;
   #isTransfersTurn = false;
+  readonly #batchCountMax: number;
+
+  /** @param batchCountMax the most small messages in one batch */
+  constructor(batchCountMax = Infinity) {
+    this.#batchCountMax = batchCountMax;
+  }
 
   get count(): number {
     let count = 0;
@@ -94,7 +100,7 @@ export class SendQueue {
     const bytes = sizeOf(entry.message);
     if (isBehind || bytes > largeBytes) return this.pushLarge(entry);
     const last = this.#small.at(-1);
-    if (last !== undefined && this.#lastBytes < messageBytes) {
+    if (last !== undefined && this.#lastBytes < messageBytes && last.length < this.#batchCountMax) {
       last.push(entry);
       this.#lastBytes += bytes;
     } else {
