@@ -6,6 +6,7 @@
  * A removal may refer to other writers' commits that have not arrived yet. For each such writer,
  * that part of the removal is deferred until they arrive.
  */
+import { encodeValue } from "../codec/value-bytes.ts";
 import { unreachable } from "../model/assert.ts";
 import type { EntryFields } from "./crdt/cell-entry.ts";
 import type { StateCommit } from "./commit.ts";
@@ -116,7 +117,8 @@ function performApart(parts: EntityParts, commit: StateCommit, operation: ApartO
   if (operation.type === "remove") part.remove(path, removal);
   else {
     const entry = entryOf(commit, operation);
-    part.write(path, removal, isSmallEvent(path, entry) ? new PackedCell(entry) : entry);
+    const isPacked = path[0] === feedField && isSmallEvent(entry);
+    part.write(path, removal, isPacked ? new PackedCell(entry, encodeValue(entry.value)) : entry);
   }
   if (parts.ledgerIfAny?.fieldCount === 0) parts.ledgerIfAny = undefined;
 }

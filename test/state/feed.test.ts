@@ -1,7 +1,9 @@
 /** The feed through deletes, images and merges. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { StateNode } from "../../src/state/crdt/dict-node.ts";
 import { Draft } from "../../src/state/draft.ts";
+import { PackedCell } from "../../src/state/encoding/packed-cell.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { Feed } from "../../src/state/envelope/feed.ts";
 
@@ -29,6 +31,10 @@ function typesOf({ feedIfAny }: Entity): string[] {
   );
 }
 
+function leavesOf(node: StateNode): StateNode[] {
+  return node.type === "dict" ? [...node.children.values()].flatMap(leavesOf) : [node];
+}
+
 test("a deleted entity has its events, also as an image, and stays until they are passed on", () => {
   const deleted = commit(source(2, "a", "b"), 4, (draft) => draft.delete());
   const entity = Entity.decode("f/k", deleted.encode());
@@ -52,5 +58,14 @@ test("when two clusters meet, one feed goes on, with what followers await of the
     commit(entity, 6, ({ feed }) => feed.move("follower", undefined));
     const { hasUnplaced, isNeeded } = new Feed(entity.feedIfAny);
     assert.deepEqual([hasUnplaced, isNeeded], [false, false]);
+  }
+});
+
+test("small events are held encoded, also by a key that was read from its image", () => {
+  const emitter = source(2, "a", "b");
+  for (const entity of [emitter, Entity.decode("f/k", emitter.encode())]) {
+    const cells = [...entity.feedIfAny!.entries(false)].flatMap(([, node]) => leavesOf(node));
+    assert.equal(cells.filter((cell) => cell instanceof PackedCell).length, 2);
+    assert.deepEqual(typesOf(entity), ["a", "b"]);
   }
 });

@@ -27,6 +27,7 @@ import { hasWorkLeft } from "./failed-expiry.ts";
 const lapsedKeptMs = 24 * 60 * 60 * 1_000;
 /** How long they are kept otherwise. It is ample for marking a key that has expired, and for a merge after a split. */
 const briefMs = 5 * 60 * 1_000;
+const jumpMsMin = 10_000;
 /** The minimum time between two scans of a partition for expired entities. */
 const sweepMs = 60_000;
 /** How many expired entities of a partition are processed in one batch. */
@@ -56,6 +57,10 @@ export class ExpirySweep {
   readonly #scan: PacedScan<PartitionId>;
   /** When a link to another node last came up or broke, on the monotonic clock. */
   #linksChangedAt = -Infinity;
+  /** When there was last a sign that the cluster's time has jumped ahead, on the same clock. */
+  #clockDoubtedAt = -Infinity;
+  /** How far the cluster's time was last seen ahead of that clock. */
+  #clockOffsetMs = Infinity;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -98,6 +103,8 @@ export class ExpirySweep {
    */
   #lookAt(partition: PartitionId, at: number): void {
     const { scheduler, clusterNow } = this.#runtime;
+    // A jump shows only against an earlier reading.
+    this.#doubtsClock();
     const periodMs = Math.min(sweepMs, this.#keptMs);
     const dueAt = (Math.floor(Math.max(at, clusterNow()) / periodMs) + 1) * periodMs;
     const job = this.#jobs.get(partition) ?? {
@@ -170,21 +177,43 @@ export class ExpirySweep {
     if (expireAt === Infinity) return Infinity;
     const { registry } = this.#runtime;
     if (lapsedAt > 0)
-      return Math.max(expireAt, this.#deletionAt(partition, expireAt, hybridTimeToMs(lapsedAt)));
+      return Math.max(
+        expireAt,
+        this.#deletionAt(partition, name, expireAt, hybridTimeToMs(lapsedAt)),
+      );
     const { functionName } = splitEntityName(name);
     const isOurs =
       registry.has(functionName) && !registry.hasOperation(functionName, expireOperation);
     return isOurs ? expireAt : Infinity;
   }
 
-  #deletionAt(partition: PartitionId, expireAt: number, lapsedMs: number): number {
-    const { memory, clusterNow } = this.#runtime;
+  #deletionAt(
+    partition: PartitionId,
+    name: EntityName,
+    expireAt: number,
+    lapsedMs: number,
+  ): number {
+    const { memory, registry, clusterNow, platform } = this.#runtime;
     if (memory.isTight(partition)) return lapsedMs;
+    // After a jump that this process has not seen, keys are marked long after they seem to have expired.
+    if (lapsedMs - expireAt > briefMs) this.#clockDoubtedAt = platform.clock.now();
     const latestAt = lapsedMs + this.#keptMs;
-    // After a jump of the clock, keys are marked long after they seem to have expired.
-    if (lapsedMs - expireAt > briefMs) return latestAt;
+    const { functionName } = splitEntityName(name);
+    // A process does not learn of the nodes that were cut off before it started.
+    const isServedInSplits =
+      !registry.has(functionName) || registry.find(functionName).settings.whenSplit === "serve";
+    if (isServedInSplits || this.#doubtsClock()) return latestAt;
     const earliestAt = this.#mayMerge() ? clusterNow() + briefMs : -Infinity;
     return Math.min(latestAt, Math.max(earliestAt, lapsedMs + briefMs));
+  }
+
+  /** Whether the cluster's time may have jumped ahead within the last day. */
+  #doubtsClock(): boolean {
+    const now = this.#runtime.platform.clock.now();
+    const offsetMs = this.#runtime.clusterNow() - now;
+    if (offsetMs - this.#clockOffsetMs > jumpMsMin) this.#clockDoubtedAt = now;
+    this.#clockOffsetMs = offsetMs;
+    return now - this.#clockDoubtedAt < lapsedKeptMs;
   }
 
   /** Whether another node may hold changes that it has made without a majority. */

@@ -25,7 +25,7 @@ interface Budget {
 }
 
 /**
- * However much memory there is, no more keys than this stay awake. A small key takes three times as much
+ * However much memory there is, keys beyond this many are packed if they can be. A small key takes three times as much
  * then, and every collection of garbage has to visit its objects.
  */
 const awakeKeysMax = 65_536;
@@ -93,7 +93,7 @@ export class KeyBudget {
   readonly totals: KeyTotals;
   readonly #options: KeyBudgetOptions;
   readonly #awake: Tier;
-  /** The awake keys again, by their number. */
+  /** The awake keys again, by their number. This is not retried, as so many may have to stay awake for long. */
   readonly #counted: Tier;
   readonly #packed: Tier;
   readonly #changed: Record<keyof typeof changeShares, Tier>;
@@ -227,7 +227,6 @@ export class KeyBudget {
   /** Lets the next step look again at keys that could not be freed before. */
   retry(): void {
     this.#awake.stuckBytes = 0;
-    this.#counted.stuckBytes = 0;
     this.#changed.cheap.stuckBytes = 0;
   }
 

@@ -256,6 +256,7 @@ function readField(reading: Reading, field: string, options: ImageOptions): Stat
   if (depth < 0) malformed("has a field of no kind");
   const leaf = leafOf(field);
   if (field === options.rawField) return readNode({ ...reading, values: "raw" }, depth, leaf);
+  if (field === feedField) return readNode({ ...reading, values: "events" }, depth, leaf);
   const isLazy = options.stateBytes !== undefined && !isHiddenField(field);
   return isLazy ? readNodeLazily(reading, depth, leaf) : readNode(reading, depth, leaf);
 }

@@ -7,7 +7,7 @@
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
-import { encodeValue } from "../../codec/value-bytes.ts";
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { entriesOf, linkedCell, type CellEntry, type EntryFields } from "../crdt/cell-entry.ts";
 import { noToken } from "../crdt/copy-on-write.ts";
 import { linked, runsOf, type RunFields } from "../crdt/counter-run.ts";
@@ -17,6 +17,7 @@ import { LayeredMap } from "../crdt/layered-map.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 import { decoding, malformed } from "./damage.ts";
 import { LazyCell } from "./lazy-cell.ts";
+import { isSmallEvent } from "../envelope/feed.ts";
 import { PackedCell } from "./packed-cell.ts";
 import * as scalars from "./scalar-bytes.ts";
 
@@ -44,8 +45,8 @@ export interface NodeReading {
   /** All the bytes of `reader`. */
   readonly source: Uint8Array;
   readonly pairs: readonly number[];
-  /** Unless this is set, values are decoded at once. `raw` gives their bytes in their place. */
-  readonly values?: "lazy" | "raw";
+  /** Unless this is set, values are decoded at once. `raw` gives their bytes in their place, and `events` keeps small events encoded. */
+  readonly values?: "lazy" | "raw" | "events";
 }
 
 /** Like `readNode`, but a large field keeps its bytes, and decodes them on first use. */
@@ -183,9 +184,18 @@ export function readNode(reading: NodeReading, depth: number, leaf: LeafType): S
   }
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- cells are told by `type`, never by their class
   if (count === 1 && reading.values === "lazy") return readLazyCell(reading);
+  if (count === 1 && reading.values === "events") return readCellOfFeed(reading);
   const entries = [readEntry(reading)];
   for (let index = 1; index < count; index += 1) entries.push(readEntry(reading));
   return linkedCell(entries) ?? malformed("has an empty cell");
+}
+
+function readCellOfFeed(reading: NodeReading): CellEntry {
+  const raw = readEntry({ ...reading, values: "raw" });
+  const encoded = raw.value as Uint8Array;
+  const value = decodeValue(encoded);
+  const entry = { ...raw, value, bytes: valueBytes(value) };
+  return linkedCell([isSmallEvent(entry) ? new PackedCell(entry, encoded) : entry])!;
 }
 
 function readChildren(reading: NodeReading, depth: number, leaf: LeafType): LayeredMap<StateNode> {

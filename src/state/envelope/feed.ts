@@ -30,7 +30,7 @@ import type { Contents } from "../crdt/contents.ts";
 import { asCell, asDict, type DictNode } from "../crdt/dict-node.ts";
 import { feedField } from "../crdt/field-tag.ts";
 import type { OperationList } from "../operation-list.ts";
-import type { Operation, Path } from "../operation.ts";
+import type { Operation } from "../operation.ts";
 import type { SendRequest } from "./send.ts";
 
 /** The most calls with events in an outbox. They do not count toward the limit on other calls. */
@@ -456,9 +456,10 @@ export function notesDeletion(operation: Operation): boolean {
   return field === feedField && table === headTable && key === deletedKey;
 }
 
-/** Whether an entry is an event whose objects would take more memory than its payload. */
-export function isSmallEvent([field]: Path, { bytes, value }: EntryFields): boolean {
-  if (field !== feedField || bytes > smallEventBytesMax) return false;
+/** Whether an entry of a feed is an event whose objects would take more memory than its payload. */
+export function isSmallEvent(entry: EntryFields): boolean {
+  if (entry.bytes > smallEventBytesMax) return false;
+  const { value } = entry;
   return Array.isArray(value) && value[1] instanceof Uint8Array;
 }
 

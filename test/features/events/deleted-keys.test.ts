@@ -95,7 +95,7 @@ test("a reader that came before the first event gets it, although the key is del
   const first = short.events()[Symbol.asyncIterator]().next();
   await cluster.advance(1_000);
   await short.remove();
-  assert.equal((await first).value.data, "closed");
+  assert.partialDeepStrictEqual((await first).value, { data: "closed" });
 });
 
 test("the events of a handler that deletes its key and writes it anew are the new key's", async (t) => {

@@ -1,4 +1,4 @@
-/** Expiry in whole clusters: hidden at once for all, `onExpire` once, and removed a day later. */
+/** Expiry in whole clusters: hidden at once for all, `onExpire` once, and removed later. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
@@ -78,7 +78,19 @@ const reservation = defineFunction({
     ctx.send(shop, "main").take(`${ctx.key}:${pieces.value}:${caller}`);
   },
 });
-const functions = { cart, shop, reservation };
+
+/** Unlike the others that expire, it refuses calls during a split. */
+const ticket = defineFunction({
+  ttlMs: minuteMs,
+  state: { rides: crdt.counter() },
+  handlers: {
+    ride(ctx) {
+      ctx.state.rides.add(1);
+    },
+  },
+  queries: { rides: ({ state }) => state.rides.value },
+});
+const functions = { cart, shop, reservation, ticket };
 type Cluster = TestCluster<typeof functions>;
 
 function start(seed: number, nodes = 3): Promise<Cluster> {
@@ -245,24 +257,28 @@ test("what one side of a split keeps, the other does not end", async () => {
   assert.deepEqual([await a.count(), await b.count()], [2, 2]);
 });
 
-test("an expired entity is removed within minutes, and nobody notices", async () => {
+test("an expired entity is removed within minutes, or after a day if it is served in splits", async () => {
   const cluster = await SimulatedCluster.create({ functions, seed: 10, partitionCount: 1 });
   cluster.start("a", { join: [] });
   const { time } = cluster;
   await time.sleep(1_000);
   const { partitions } = cluster.running()[0]!.parts;
   const client = await time.settled(cluster.connect<typeof functions>(["a"]));
+  await time.settled(client.get("ticket", "gone").ride());
   await time.settled(client.get("cart", "gone").add("tea"));
   await time.settled(client.get("reservation", "gone").reserve({ pieces: 1, forMs: minuteMs }));
   await time.settled(client.get("cart", "kept").add("tea"));
   await time.settled(client.get("cart", "kept").keep());
   const names = (): readonly string[] => [...(partitions.replica(0)?.entityNames() ?? [])].sort();
-  const stateOf = (name: string): number => partitions.replica(0)!.stateBytes(name);
+  const held = (): readonly string[] =>
+    ["ticket", "cart", "reservation"].filter(
+      (name) => partitions.replica(0)!.stateBytes(`${name}/gone`) > 0,
+    );
   await time.sleep(4 * minuteMs);
-  assert.ok(stateOf("cart/gone") > 0 && stateOf("reservation/gone") > 0);
+  assert.deepEqual(held(), ["ticket", "cart", "reservation"]);
   await time.sleep(10 * minuteMs);
-  assert.deepEqual([stateOf("cart/gone"), stateOf("reservation/gone")], [0, 0]);
-  await time.sleep(60 * minuteMs);
+  assert.deepEqual(held(), ["cart", "reservation"]);
+  await time.sleep(dayMs + 60 * minuteMs);
   assert.deepEqual(names(), ["cart/kept", "shop/main"]);
   assert.equal(await time.settled(client.get("cart", "gone").count()), 0);
 });
@@ -275,7 +291,7 @@ test("an expired entity stays while a node is cut off, whose side may keep it al
     await time.sleep(5_000);
   }
   const client = await time.settled(cluster.connect<typeof functions>(["a"]));
-  await time.settled(client.get("cart", "mine").add("tea"));
+  await time.settled(client.get("ticket", "mine").ride());
   const replicas = cluster.running().map(({ parts }) => parts.partitions.replica(0)!);
   const primary = replicas.find(({ role }) => role === "primary")!;
   const away = ["a", "b", "c"][replicas.findLastIndex((replica) => replica !== primary)]!;
@@ -284,13 +300,32 @@ test("an expired entity stays while a node is cut off, whose side may keep it al
     ["a", "b", "c"].filter((id) => id !== away),
   );
   await time.sleep(30 * minuteMs);
-  assert.ok(primary.stateBytes("cart/mine") > 0);
+  assert.ok(primary.stateBytes("ticket/mine") > 0);
   cluster.network.heal();
   await time.sleep(20 * minuteMs);
-  assert.equal(primary.stateBytes("cart/mine"), 0);
+  assert.equal(primary.stateBytes("ticket/mine"), 0);
 });
 
-slowTest("a clock that is a year ahead for some hours ends nothing for good", async () => {
+test("what the smaller side keeps alive is whole, although the larger side has restarted since", async () => {
+  await using cluster = await start(13);
+  const carts = ["a", "b", "c", "d", "e", "f"];
+  for (const key of carts) await cluster.client.get("cart", key).add("tea");
+  cluster.split(["node-1", "node-2"], ["node-3"]);
+  await cluster.advance(20_000);
+  for (const key of carts) await cluster.node("node-3").get("cart", key).keep();
+  for (const id of ["node-1", "node-2"]) {
+    cluster.crash(id);
+    await cluster.restart(id);
+    await cluster.advance(20_000);
+  }
+  await cluster.advance(15 * minuteMs);
+  cluster.heal();
+  await cluster.advance(90_000);
+  for (const key of carts) assert.deepEqual(await cluster.client.get("cart", key).items(), ["tea"]);
+});
+
+/** Starts one node, whose cluster time can be moved. */
+async function startWithClock() {
   const cluster = await SimulatedCluster.create({ functions, seed: 11, partitionCount: 1 });
   cluster.start("a", { join: [] });
   const { time } = cluster;
@@ -305,7 +340,23 @@ slowTest("a clock that is a year ahead for some hours ends nothing for good", as
     parts.clusterClock.sample("b", reading);
     clusterEvents(parts).clockSet(parts.clusterClock.sample("c", reading));
   };
-  const client = await time.settled(cluster.connect<typeof functions>(["a"]));
+  return { time, setClock, client: await time.settled(cluster.connect<typeof functions>(["a"])) };
+}
+
+test("a key comes back that a wrong clock has put only just past its expiry", async () => {
+  const { time, setClock, client } = await startWithClock();
+  const mine = client.get("ticket", "mine");
+  await time.settled(mine.ride());
+  setClock(2 * minuteMs);
+  await time.sleep(15 * minuteMs);
+  assert.equal(await time.settled(mine.rides()), 0);
+  setClock(-17 * minuteMs);
+  await time.sleep(1_000);
+  assert.equal(await time.settled(mine.rides()), 1);
+});
+
+slowTest("a clock that is a year ahead for some hours ends nothing for good", async () => {
+  const { time, setClock, client } = await startWithClock();
   const [a, b] = [client.get("cart", "a"), client.get("cart", "b")];
   for (const handle of [a, b]) {
     await time.settled(handle.add("tea"));
