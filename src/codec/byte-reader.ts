@@ -41,7 +41,7 @@ export class ByteReader {
 
   /** Hides everything after the next `length` bytes; pass the result to `widen` to undo it. */
   narrow(length: number): number {
-    this.#need(length);
+    if (length > this.#end - this.#at) endsEarly();
     const outer = this.#end;
     this.#end = this.#at + length;
     return outer;
@@ -52,14 +52,14 @@ export class ByteReader {
   }
 
   u8(): number {
-    if (this.#at >= this.#end) fail("ends too early");
+    if (this.#at >= this.#end) endsEarly();
     const value = this.#bytes[this.#at]!;
     this.#at += 1;
     return value;
   }
 
   u32(): number {
-    this.#need(4);
+    if (4 > this.#end - this.#at) endsEarly();
     const bytes = this.#bytes;
     const at = this.#at;
     this.#at = at + 4;
@@ -68,7 +68,7 @@ export class ByteReader {
   }
 
   f64(): number {
-    this.#need(8);
+    if (8 > this.#end - this.#at) endsEarly();
     const bytes = this.#bytes;
     this.#view ??= new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const value = this.#view.getFloat64(this.#at, true);
@@ -78,10 +78,14 @@ export class ByteReader {
 
   /** Reads an unsigned LEB128 integer: at most 2^53 − 1, in at most 8 bytes. */
   varint(): number {
-    if (this.#at >= this.#end) fail("ends too early");
+    if (this.#at >= this.#end) endsEarly();
     const first = this.#bytes[this.#at]!;
     this.#at += 1;
-    return first < 0x80 ? first : this.#longVarint(first & 0x7f);
+    if (first < 0x80) return first;
+    const second = this.#at < this.#end ? this.#bytes[this.#at]! : 0x80;
+    if (second >= 0x80) return this.#longVarint(first & 0x7f);
+    this.#at += 1;
+    return (first & 0x7f) | (second << 7);
   }
 
   #longVarint(first: number): number {
@@ -93,7 +97,7 @@ export class ByteReader {
     let high = 0;
     for (let shift = 7, byte = 0x80; byte >= 0x80; shift += 7) {
       if (shift === 56) fail("a varint is longer than 8 bytes");
-      if (at >= end) fail("ends too early");
+      if (at >= end) endsEarly();
       byte = bytes[at++]!;
       if (shift < 28) low |= (byte & 0x7f) << shift;
       else high |= (byte & 0x7f) << (shift - 28);
@@ -108,7 +112,7 @@ export class ByteReader {
   /** Reads the next `length` bytes. The result is a view into the input, not a copy. */
   raw(length: number): Uint8Array {
     if (length === 0) return emptyBytes;
-    this.#need(length);
+    if (length > this.#end - this.#at) endsEarly();
     const start = this.#at;
     this.#at = start + length;
     return this.#bytes.subarray(start, this.#at);
@@ -129,7 +133,7 @@ export class ByteReader {
   /** Reads the next `length` bytes as a UTF-8 string. */
   text(length: number): string {
     if (length === 0) return "";
-    this.#need(length);
+    if (length > this.#end - this.#at) endsEarly();
     const start = this.#at;
     this.#at = start + length;
     return decodeUtf8(this.#bytes, start, this.#at);
@@ -137,7 +141,7 @@ export class ByteReader {
 
   /** The next `length` bytes as UTF-8, with a cache for strings that repeat. */
   cachedText(length: number, cache: KeyCache): string {
-    this.#need(length);
+    if (length > this.#end - this.#at) endsEarly();
     const start = this.#at;
     this.#at = start + length;
     return cache.decode(this.#bytes, start, this.#at);
@@ -149,7 +153,7 @@ export class ByteReader {
   }
 
   skip(length: number): void {
-    this.#need(length);
+    if (length > this.#end - this.#at) endsEarly();
     this.#at += length;
   }
 
@@ -160,7 +164,7 @@ export class ByteReader {
   count(countMax: number, itemBytesMin: number): number {
     const count = this.varint();
     if (count > countMax) fail(`a list has more than ${countMax} items`);
-    if (count * itemBytesMin > this.remaining) fail("a list is longer than its bytes");
+    if (count * itemBytesMin > this.#end - this.#at) fail("a list is longer than its bytes");
     return count;
   }
 
@@ -168,10 +172,10 @@ export class ByteReader {
   finish(): void {
     if (this.#at !== this.#end) fail("has bytes left over");
   }
+}
 
-  #need(length: number): void {
-    if (length > this.#end - this.#at) fail("ends too early");
-  }
+function endsEarly(): never {
+  return fail("ends too early");
 }
 
 function fail(problem: string): never {

@@ -76,6 +76,14 @@ export class ByteWriter {
     this.#end += 4;
   }
 
+  /** Writes the byte `head`, and the lowest `size` bytes of a 32-bit integer, big-endian. */
+  bigEndian(head: number, value: number, size: number): void {
+    if (this.#end + size + 1 > this.#chunk.length) this.#grow(size + 1);
+    const chunk = this.#chunk;
+    chunk[this.#end++] = head;
+    for (let shift = size * 8 - 8; shift >= 0; shift -= 8) chunk[this.#end++] = value >> shift;
+  }
+
   /** Writes any number, including NaN, as an 8-byte double. */
   f64(value: number, isLittleEndian = true): void {
     if (this.#end + 8 > this.#chunk.length) this.#grow(8);

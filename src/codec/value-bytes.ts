@@ -106,9 +106,9 @@ function writeNumber(value: number): void {
     else writeLength(value, 0xcc);
   } else if ((value | 0) === value) {
     if (value >= -0x20) writer.u8(value + 0x100);
-    else if (value >= -0x80) writeBigEndian(value, 1, 0xd0);
-    else if (value >= -0x8000) writeBigEndian(value, 2, 0xd1);
-    else writeBigEndian(value, 4, 0xd2);
+    else if (value >= -0x80) writer.bigEndian(0xd0, value, 1);
+    else if (value >= -0x8000) writer.bigEndian(0xd1, value, 2);
+    else writer.bigEndian(0xd2, value, 4);
   } else {
     writer.u8(0xcb);
     writer.f64(value, false);
@@ -120,9 +120,9 @@ function writeNumber(value: number): void {
  * + 2`.
  */
 function writeLength(length: number, token: number): void {
-  if (length < 0x100) writeBigEndian(length, 1, token);
-  else if (length < 0x10000) writeBigEndian(length, 2, token + 1);
-  else writeBigEndian(length, 4, token + 2);
+  if (length < 0x100) writer.bigEndian(token, length, 1);
+  else if (length < 0x10000) writer.bigEndian(token + 1, length, 2);
+  else writer.bigEndian(token + 2, length, 4);
 }
 
 /**
@@ -132,13 +132,8 @@ function writeLength(length: number, token: number): void {
  */
 function writeCount(count: number, few: number, many: number): void {
   if (count < 16) writer.u8(few | count);
-  else if (count < 0x10000) writeBigEndian(count, 2, many);
-  else writeBigEndian(count, 4, many + 1);
-}
-
-function writeBigEndian(value: number, size: number, token: number): void {
-  writer.u8(token);
-  for (let shift = size * 8 - 8; shift >= 0; shift -= 8) writer.u8((value >> shift) & 0xff);
+  else if (count < 0x10000) writer.bigEndian(many, count, 2);
+  else writer.bigEndian(many + 1, count, 4);
 }
 
 /** The fast path for encoding an integer of 0 … 65,535, which is the usual result of a counter. */

@@ -85,7 +85,7 @@ interface Walk {
 function checkAny(walk: Walk, value: unknown): Value {
   switch (typeof value) {
     case "string":
-      checkWellFormed(walk, value);
+      if (unpairedSurrogateAt(value) >= 0) refuseHalf(walk, value);
       return value;
     case "boolean":
       return value;
@@ -139,7 +139,7 @@ function checkRecord(walk: Walk, record: object): Value {
   for (let index = 0; index < keys.length; index += 1) {
     const key = keys[index]!;
     walk.keys.push(key);
-    if (key !== walk.checkedKeys[index]) checkWellFormed(walk, key);
+    if (key !== walk.checkedKeys[index] && unpairedSurrogateAt(key) >= 0) refuseHalf(walk, key);
     const item = source[key];
     const checked = item === undefined ? undefined : checkAny(walk, item);
     walk.keys.pop();
@@ -211,10 +211,9 @@ export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-function checkWellFormed(walk: Walk, text: string): void {
+function refuseHalf(walk: Walk, text: string): never {
   const at = unpairedSurrogateAt(text);
-  if (at < 0) return;
-  refuse(
+  return refuse(
     walk,
     `half a character (an unpaired surrogate) at index ${at}; cut text between characters`,
   );

@@ -6,15 +6,11 @@ import type { Operation } from "./operation.ts";
 
 export class OperationList {
   readonly #items: (Operation | undefined)[] = [];
-  #count = 0;
+  count = 0;
 
   /** Empties the list, which may still hold the operations of an abandoned draft. */
   begin(): void {
-    this.#count = 0;
-  }
-
-  get count(): number {
-    return this.#count;
+    this.count = 0;
   }
 
   at(index: number): Operation {
@@ -22,23 +18,23 @@ export class OperationList {
   }
 
   push(operation: Operation): void {
-    this.#items[this.#count] = operation;
-    this.#count += 1;
+    this.#items[this.count] = operation;
+    this.count += 1;
   }
 
   some(test: (operation: Operation) => boolean): boolean {
-    return this.#items.slice(0, this.#count).some((operation) => test(operation!));
+    return this.#items.slice(0, this.count).some((operation) => test(operation!));
   }
 
   /** Moves the operations into a new, exactly sized array, and leaves the list empty. */
   take(): Operation[] {
     // For a few items, a loop is faster than `slice` and `fill`.
-    const taken = new Array<Operation>(this.#count);
+    const taken = new Array<Operation>(this.count);
     for (let index = 0; index < taken.length; index++) {
       taken[index] = this.#items[index]!;
       this.#items[index] = undefined;
     }
-    this.#count = 0;
+    this.count = 0;
     return taken;
   }
 }

@@ -23,7 +23,8 @@ export function active(turn: Turn): Turn {
  * otherwise.
  */
 export function withState(turn: Turn, member: string): Turn {
-  if (!active(turn).isStateless) return turn;
+  turn.checkActive();
+  if (!turn.isStateless) return turn;
   const advice =
     member === "send" && turn.part === undefined
       ? "use ctx.get, or give it state"

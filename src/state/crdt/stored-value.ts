@@ -64,8 +64,9 @@ function dataOf(value: Value): Value {
   const record = value as Readonly<Record<string, Value>>;
   const copy: Record<string, Value> = {};
   for (const key in record) {
-    if (Object.prototype.hasOwnProperty.call(record, key))
-      setProperty(copy, key, dataOf(record[key]!));
+    if (!Object.prototype.hasOwnProperty.call(record, key)) continue;
+    const item = record[key]!;
+    setProperty(copy, key, typeof item === "object" ? dataOf(item) : item);
   }
   return copy;
 }

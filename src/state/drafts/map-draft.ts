@@ -20,7 +20,7 @@ export type MakeDraft = (place: Place) => DraftNode;
 export class MapDraft implements DraftNode, Container {
   readonly place: Place;
   readonly #make: MakeDraft;
-  readonly #childKind: AnyKind;
+  readonly childKind: AnyKind;
   #children: Map<string, DraftNode> | undefined;
   #removals: Map<string, RemoveOperation> | undefined;
   #cleared: RemoveOperation | undefined;
@@ -28,7 +28,7 @@ export class MapDraft implements DraftNode, Container {
   constructor(place: Place, make: MakeDraft) {
     this.place = place;
     this.#make = make;
-    this.#childKind = (place.kind as MapKind<unknown, unknown>).of;
+    this.childKind = (place.kind as MapKind<unknown, unknown>).of;
   }
 
   get isPresent(): boolean {
@@ -65,14 +65,12 @@ export class MapDraft implements DraftNode, Container {
     const child = this.#children?.get(key);
     if (child !== undefined) return child.isPresent ? child.plain() : undefined;
     const node = this.committedChild(key);
-    return isPresent(node)
-      ? this.place.readAll(plainOfNode(this.#childKind, node), key)
-      : undefined;
+    return isPresent(node) ? this.place.readAll(plainOfNode(this.childKind, node), key) : undefined;
   }
 
   /** A copy of the value under `key`, which is safe to pass to user code. */
   copy(key: string, isWritable: boolean): Value | undefined {
-    if (this.#childKind.kind === "register") return this.#copyOfRegister(key, isWritable);
+    if (this.childKind.kind === "register") return this.#copyOfRegister(key, isWritable);
     const plain = this.get(key);
     if (typeof plain !== "object") return plain;
     if (!isWritable) return copyOf(plain);
@@ -95,7 +93,7 @@ export class MapDraft implements DraftNode, Container {
     let child = this.#children?.get(key);
     if (child === undefined) {
       const { scope, path } = this.place;
-      child = this.#make(new Place(scope, this.#childKind, [...path, key], this));
+      child = this.#make(new Place(scope, this.childKind, [...path, key], this));
       this.#children ??= new Map();
       this.#children.set(key, child);
     }
@@ -148,7 +146,7 @@ export class MapDraft implements DraftNode, Container {
 
   #copyOfRegister(key: string, isWritable: boolean): Value | undefined {
     if (!this.has(key)) return undefined;
-    if (this.#children?.has(key) !== true && this.#childKind["~schema"] === undefined) {
+    if (this.#children?.has(key) !== true && this.childKind["~schema"] === undefined) {
       const stored = winner(asCell(this.committedChild(key))!).value;
       if (!isWritable || typeof stored !== "object") return copyOf(stored);
     }
@@ -199,7 +197,7 @@ export class MapHandle implements MapOf<unknown, Value | undefined> {
   at(key: string): unknown {
     this.#draft.place.scope.checkReadable();
     this.#draft.place.checkKey(key);
-    return handedOut(this.#draft.at(key).handle(this.#isWritable));
+    return handedOut(this.#draft.at(key).handle(this.#isWritable), this.#draft.childKind.kind);
   }
 
   delete(key: string): void {

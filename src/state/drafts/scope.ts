@@ -111,12 +111,12 @@ export class Scope {
    * @throws LatticeError `cancelled` after `revoke`, `invalid_argument` for a read-only handle
    */
   checkWritable(isWritable: boolean): void {
-    this.checkReadable();
-    if (isWritable) {
+    if (isWritable && !this.#isRevoked) {
       this.isWritten = true;
       this.writeCount += 1;
       return;
     }
+    this.checkReadable();
     const problem = "queries cannot write; change state in a handler";
     throw new DataError("invalid_argument", this.entity.name, problem);
   }

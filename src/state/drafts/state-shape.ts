@@ -133,7 +133,8 @@ export class FieldDrafts {
     const field = this.#shape.fields[index]!;
     const { kind, path } = field;
     const { isBlank, entity, document } = this.scope;
-    if (!isBlank) checkKind(entity, field, document?.working.document);
+    const isMissing = !isBlank && entity.contents.get(path[0]!) === undefined;
+    if (isMissing) checkKind(entity, field, document?.working.document);
     return makeDraft(new Place(this.scope, kind, path, undefined));
   }
 }
@@ -168,7 +169,7 @@ function compile(shape: Shape): StateShape {
     kind,
     path: [fieldKey(tagOf(kind, name), name)],
   }));
-  const traps = trapsOf(fields.map(({ name }) => name));
+  const traps = trapsOf(fields);
   return { fields, stateOf: (nodes, isWritable) => new Proxy(new State(nodes, isWritable), traps) };
 }
 
@@ -182,10 +183,10 @@ export class State {
     this.#isWritable = isWritable;
   }
 
-  static field(state: State, index: number): unknown {
+  static field(state: State, index: number, { kind }: FieldShape): unknown {
     const { scope } = state.#nodes;
     scope.checkReadable();
-    return handedOut(state.#nodes.at(index).handle(state.#isWritable));
+    return handedOut(state.#nodes.at(index).handle(state.#isWritable), kind.kind);
   }
 
   toJSON(): Value {
@@ -199,7 +200,8 @@ Object.setPrototypeOf(State.prototype, printing);
  * The proxy traps of `ctx.state`. Fields must be own properties for `{ ...ctx.state }` and
  * `Object.keys`, and a proxy is cheaper than defining them in every turn.
  */
-function trapsOf(names: readonly string[]): ProxyHandler<State> {
+function trapsOf(fields: readonly FieldShape[]): ProxyHandler<State> {
+  const names = fields.map(({ name }) => name);
   const indexes = new Map<string | symbol, number>(names.map((name, index) => [name, index]));
   const refuse = (_: State, name: string | symbol): never => {
     const problem = indexes.has(name)
@@ -210,7 +212,7 @@ function trapsOf(names: readonly string[]): ProxyHandler<State> {
   return {
     get(state, name): unknown {
       const index = indexes.get(name);
-      if (index !== undefined) return State.field(state, index);
+      if (index !== undefined) return State.field(state, index, fields[index]!);
       return name === "toJSON" ? () => state.toJSON() : Reflect.get(state, name);
     },
     has: (state, name) => indexes.has(name) || name in state,
@@ -218,7 +220,11 @@ function trapsOf(names: readonly string[]): ProxyHandler<State> {
     getOwnPropertyDescriptor(state, name) {
       const index = indexes.get(name);
       if (index === undefined) return undefined;
-      return { get: () => State.field(state, index), enumerable: true, configurable: true };
+      return {
+        get: () => State.field(state, index, fields[index]!),
+        enumerable: true,
+        configurable: true,
+      };
     },
     set: refuse,
     defineProperty: refuse,

@@ -95,8 +95,9 @@ export class DedupeTable {
 
   /** The estimated memory size of the records. A single record with a short result counts as 0. */
   get bytes(): number {
-    if (this.#callers !== undefined) return this.#bytes + this.dayBytes;
-    return (this.#outcome === undefined ? 0 : bytesOfCall(this.#lone())) + this.dayBytes;
+    const dayBytes = this.#days?.bytes ?? 0;
+    if (this.#callers !== undefined) return this.#bytes + dayBytes;
+    return (this.#outcome === undefined ? 0 : bytesOfCall(this.#lone())) + dayBytes;
   }
 
   /** The part of `bytes` that day records take. */

@@ -5,7 +5,7 @@
  * `parts` byte. The payload comes last and needs no length, because it runs to the end of the
  * message.
  */
-import { emptyBytes, type ByteReader } from "../../codec/byte-reader.ts";
+import type { ByteReader } from "../../codec/byte-reader.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
 import { readTraceparent, writeTraceparent } from "../../codec/traceparent-bytes.ts";
 import { sharedEncoding } from "../../codec/value-bytes.ts";
@@ -202,7 +202,7 @@ export function readCall(from: Incoming): CallMessage {
     degradedAllowed: (flags & callFlags.degradedAllowed) !== 0,
     piped: (flags & callFlags.piped) !== 0,
     seen: rare.seen,
-    input: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
+    input: bytes.raw(bytes.remaining),
   };
 }
 
@@ -364,7 +364,7 @@ export function readFailure(from: Incoming): FailureMessage {
     node,
     primary,
     call,
-    data: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
+    data: bytes.raw(bytes.remaining),
     ...(reason !== undefined && { reason }),
   };
 }

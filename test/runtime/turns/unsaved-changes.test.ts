@@ -186,7 +186,10 @@ test("a loop of reads past the memory for copies still notices a lost change", a
 test("a field that is spread in place of its value is refused, also in a query", async (t) => {
   const refusalOf = await started(t);
   for (const source of [
-    ...Object.keys(state).map((name) => `s.log.set(2, { ...s.${name}, at: 1 })`),
+    // A counter spreads to nothing, as its value does.
+    ...Object.keys(state)
+      .filter((name) => name !== "count")
+      .map((name) => `s.log.set(2, { ...s.${name}, at: 1 })`),
     "s.log.set(2, Object.assign({}, s.rows.at('a')))",
     "s.log.set(2, structuredClone(s.board.list('steps')))",
     "s.log.set(2, Object.values(s.items))",
