@@ -271,8 +271,7 @@ export const verbs: readonly Verb[] = [
         flags: "--partitions <count>",
         says:
           "slices of the key space, a power of two from 1 to 4096, the same on all nodes: " +
-          "1024 unless the data folder or the bucket " +
-          "has another number; a new cluster of up to 16 nodes is faster with 128, and 1 makes a primary with standbys",
+          "256 unless the cluster, the data folder or the bucket has another number; 1 makes a primary with standbys",
       },
       {
         flags: "--data-dir <folder>",

@@ -9,7 +9,7 @@ const brokenRules: Readonly<Record<string, Proof & { readonly fault: string }>> 
   leavesUncommitted: {
     fault: "a send leaves before its note is committed",
     promise: "L2",
-    trace: "note; deliver; failover",
+    trace: "note; deliver; failover 0",
   },
   dropsRefused: {
     fault: "the note of a refused send is dropped",
@@ -19,22 +19,28 @@ const brokenRules: Readonly<Record<string, Proof & { readonly fault: string }>> 
   movesInTwoSteps: {
     fault: "a note is dropped in another position than the one that fills the outbox",
     promise: "L2",
-    trace: "note; commit; move; commit; failover",
+    trace: "note; commit; move; commit; failover 0",
   },
   passesInherited: {
     fault: "a new primary delivers later sends before those of the notes that it has inherited",
     promise: "L1",
-    trace: "note; commit; failover; note; commit; deliver",
+    trace: "note; commit; failover 0; note; commit; deliver",
+  },
+  passesInheritedMove: {
+    fault:
+      "a new primary delivers from the outbox while a move that it has inherited is not committed",
+    promise: "L2",
+    trace: "note; post; commit; commit; move; failover 1; deliver",
   },
   settlesEarly: {
     fault: "a target forgets a send before the dropping of its note is committed",
     promise: "L1",
-    trace: "note; commit; deliver; end 0; settle 0; failover",
+    trace: "note; commit; deliver; end 0; settle 0; failover 0",
   },
   settlesPastOpenSend: {
     fault: "a target forgets a send while an earlier one of its lane is still in a note",
     promise: "L1",
-    trace: "note; post; commit; commit; deliver; deliver; end 1; commit; settle 1; failover",
+    trace: "note; post; commit; commit; deliver; deliver; end 1; commit; settle 1; failover 0",
   },
 };
 

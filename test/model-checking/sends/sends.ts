@@ -1,7 +1,7 @@
 /**
  * The sends of one key to another, on their way through notes and the outbox, by the rules L2 to L6 of
  * `src/runtime/outbox/README.md`. Replication is taken as given: the sender has a log, of which a
- * failover keeps only the committed prefix. Batches are left to the model of lanes.
+ * failover keeps the committed prefix, and perhaps more. Batches are left to the model of lanes.
  */
 import type { Event } from "../exploration/machine.ts";
 import type { Switches } from "../exploration/model.ts";
@@ -13,6 +13,8 @@ export interface World {
   /** Each position puts some sends in new places. */
   readonly log: (readonly [send: number, place: Place])[][];
   committed: number;
+  /** The length of the log that the present primary has inherited. */
+  inherited: number;
   /** The term in which each send was made, whether or not its commit has survived. */
   readonly terms: number[];
   term: number;
@@ -24,14 +26,14 @@ export interface World {
 }
 
 export function begin(): World {
-  return { log: [], committed: 0, terms: [], term: 0, answers: [], records: [], effects: [] };
+  const start = { committed: 0, inherited: 0, term: 0 };
+  return { ...start, log: [], terms: [], answers: [], records: [], effects: [] };
 }
 
-export function possible({ terms }: World): Event[] {
+export function possible({ terms, log, committed }: World): Event[] {
   return [
-    ...["note", "post", "deliver", "refuse", "move", "commit", "failover"].map((type): Event => [
-      type,
-    ]),
+    ...["note", "post", "deliver", "refuse", "move", "commit"].map((type): Event => [type]),
+    ...Array.from({ length: log.length - committed + 1 }, (_, kept): Event => ["failover", kept]),
     ...terms.flatMap((_, send) => ["end", "settle"].map((type): Event => [type, send])),
   ];
 }
@@ -80,8 +82,9 @@ const steps: Readonly<Record<string, Step>> = {
     world.committed += 1;
     return true;
   },
-  failover(world) {
-    world.log.length = world.committed;
+  failover(world, _, keptCount) {
+    if (world.committed + keptCount > world.log.length) return false;
+    world.inherited = world.log.length = world.committed + keptCount;
     world.term += 1;
     world.answers = [];
     return true;
@@ -101,8 +104,13 @@ function send(world: World, place: Place): boolean {
 function deliver(world: World, broken: Switches, wanted: End): boolean {
   const { answers, terms, records } = world;
   const places = placesAt(world, broken["leavesUncommitted"] ? undefined : world.committed);
+  if (world.committed < world.inherited && !broken["passesInheritedMove"]) return false;
+  // A primary knows the notes only as of its newest position, and the outbox only as it is committed.
+  const inherited = placesAt(world, world.inherited);
   const isPassed = (send: number): boolean =>
-    broken["passesInherited"] === true && places.get(send) === "note" && terms[send]! < world.term;
+    places.get(send) === "note" &&
+    terms[send]! < world.term &&
+    (broken["passesInherited"] === true || inherited.get(send) !== "note");
   // After a refusal, the lane waits until that has left the committed state (rule B6).
   const send = openIn(places).find((each) => answers[each] !== "ok" && !isPassed(each));
   if (send === undefined || answers[send] === "refused") return false;

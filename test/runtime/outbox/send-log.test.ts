@@ -14,6 +14,7 @@ const ledger = defineFunction({
       state.count.add(1);
     },
     pause: (ctx, ms: number) => ctx.sleep(ms),
+    look: ({ state }) => state.count.value,
   },
   queries: { tally: ({ state }) => [state.count.value, state.strays.value] },
 });
@@ -21,6 +22,12 @@ const till = defineFunction({
   state: { sales: crdt.counter() },
   handlers: {
     sell(ctx) {
+      ctx.send(ledger, "all").book(ctx.state.sales.value);
+      ctx.state.sales.add(1);
+    },
+    /** Its send goes straight into the outbox, because it calls another key. */
+    async sellChecked(ctx) {
+      await ctx.get(ledger, "other").look();
       ctx.send(ledger, "all").book(ctx.state.sales.value);
       ctx.state.sales.add(1);
     },
@@ -100,6 +107,23 @@ test("the sends in notes outlast a crash of all nodes", async (t) => {
   for (const id of ids) cluster.crash(id);
   await Promise.all(ids.map((id) => cluster.restart(id)));
   await expectEachOnceAndInOrder();
+});
+
+test("a send in the outbox does not pass those whose move a restart finds uncommitted", async () => {
+  for (const waitMs of [1_400, 1_700, 2_000, 2_300, 2_600]) {
+    const options = { nodes: 2, partitions: 4, dataDir: true };
+    await using cluster = await createTestCluster({ functions: { ledger, till }, ...options });
+    const handle = cluster.client.get("till", "one");
+    await handle.pause(3_000);
+    await handle.sell();
+    await handle.sellChecked();
+    await cluster.advance(waitMs);
+    const ids = cluster.nodes.map(({ id }) => id);
+    for (const id of ids) cluster.crash(id);
+    await Promise.all(ids.map((id) => cluster.restart(id)));
+    await cluster.settled();
+    assert.deepEqual(await cluster.client.get("ledger", "all").tally(), [2, 0], `${waitMs} ms`);
+  }
 });
 
 test("a refused send is kept as failed work, and those behind it go on", async (t) => {
