@@ -73,6 +73,8 @@ export interface Buggify {
    * notified as soon as this many of its senders have finished calls.
    */
   readonly settledMin?: number | undefined;
+  /** One in so many commits puts its sends into the outbox, although a note could take them. */
+  readonly outboxEvery?: number | undefined;
   /** How often a node makes the commits that nobody waits for. */
   readonly housekeepingMs?: number | undefined;
   /** The most event deliveries in an outbox for one key. Its function may have 16 times as many. */

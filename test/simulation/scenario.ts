@@ -177,6 +177,7 @@ export interface Scenario {
     | "imagePieceBytes"
     | "sliceKeys"
     | "tailBytesMin"
+    | "outboxEvery"
     | "snapshotsUnderWayMax"
     | "tombstoneMs"
     | "lapsedKeptMs"
@@ -441,6 +442,7 @@ function drawScenario(seed: number): Scenario {
       imagePieceBytes: random() < 0.5 ? undefined : 2 ** (6 + random() * 6),
       sliceKeys: [1, 3, undefined, undefined][randomBelow(seededRandom(seed, "slices"), 4)],
       tailBytesMin: [1, 300, 2_000, undefined][randomBelow(seededRandom(seed, "tails"), 4)],
+      outboxEvery: [2, 3, 7, undefined][randomBelow(seededRandom(seed, "notes"), 4)],
       snapshotsUnderWayMax: random() < 0.5 ? undefined : 1 + randomBelow(random, 4),
       tombstoneMs: drawTombstoneMs(seededRandom(seed, "tombstones")),
       lapsedKeptMs: drawTombstoneMs(seededRandom(seed, "lapsed")),
