@@ -83,23 +83,12 @@ class NodeFolder implements Folder {
     }
   }
 
-  async read(file: string, position: number, into: Uint8Array): Promise<number> {
-    const handle = await open(this.#at(file), "r");
-    try {
-      let count = 0;
-      while (count < into.length) {
-        const { bytesRead } = await handle.read(into, count, into.length - count, position + count);
-        if (bytesRead === 0) break;
-        count += bytesRead;
-      }
-      return count;
-    } finally {
-      await handle.close();
-    }
+  read(file: string, position: number, into: Uint8Array): Promise<number> {
+    return this.#files.read(file, position, into);
   }
 
   readSync(file: string, position: number, into: Uint8Array): number {
-    return this.#files.read(file, position, into);
+    return this.#files.readSync(file, position, into);
   }
 
   async syncFile(file: string): Promise<void> {

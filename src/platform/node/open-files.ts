@@ -1,5 +1,8 @@
-/** Reads files synchronously, and keeps the most recently used ones open. */
-import { closeSync, openSync, readSync } from "node:fs";
+/** Reads files, and keeps the most recently used ones open. */
+import { closeSync, openSync, read, readSync } from "node:fs";
+import { promisify } from "node:util";
+
+const readInBackground = promisify(read);
 
 /** This stays well below the usual limits on open files, which connections count against too. */
 const openCountMax = 64;
@@ -8,6 +11,8 @@ interface OpenFile {
   readonly descriptor: number;
   /** The number of the last read that used this file. */
   lastRead: number;
+  /** How many hold the descriptor: the list of open files, and each read in the background. */
+  userCount: number;
 }
 
 export class OpenFiles {
@@ -21,10 +26,26 @@ export class OpenFiles {
     this.#resolve = resolve;
   }
 
-  read(file: string, position: number, into: Uint8Array): number {
-    const open = this.#open.get(file) ?? this.#add(file);
-    open.lastRead = ++this.#readCount;
-    const { descriptor } = open;
+  async read(file: string, position: number, into: Uint8Array): Promise<number> {
+    const open = this.#use(file);
+    open.userCount += 1;
+    if (this.#changeCount > 0) this.close();
+    try {
+      let count = 0;
+      while (count < into.length) {
+        const rest = { buffer: into, offset: count, position: position + count };
+        const { bytesRead } = await readInBackground(open.descriptor, rest);
+        if (bytesRead === 0) break;
+        count += bytesRead;
+      }
+      return count;
+    } finally {
+      release(open);
+    }
+  }
+
+  readSync(file: string, position: number, into: Uint8Array): number {
+    const { descriptor } = this.#use(file);
     let count = 0;
     while (count < into.length) {
       const bytesRead = readSync(descriptor, into, count, into.length - count, position + count);
@@ -53,16 +74,26 @@ export class OpenFiles {
     for (const entry of this.#open) this.#close(entry);
   }
 
+  #use(file: string): OpenFile {
+    const open = this.#open.get(file) ?? this.#add(file);
+    open.lastRead = ++this.#readCount;
+    return open;
+  }
+
   #add(file: string): OpenFile {
     if (this.#open.size >= openCountMax)
       this.#close([...this.#open].reduce((a, b) => (a[1].lastRead < b[1].lastRead ? a : b)));
-    const open = { descriptor: openSync(this.#resolve(file), "r"), lastRead: 0 };
+    const open = { descriptor: openSync(this.#resolve(file), "r"), lastRead: 0, userCount: 1 };
     this.#open.set(file, open);
     return open;
   }
 
-  #close([file, { descriptor }]: readonly [string, OpenFile]): void {
+  #close([file, open]: readonly [string, OpenFile]): void {
     this.#open.delete(file);
-    closeSync(descriptor);
+    release(open);
   }
+}
+
+function release(open: OpenFile): void {
+  if (--open.userCount === 0) closeSync(open.descriptor);
 }
