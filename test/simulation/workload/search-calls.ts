@@ -119,7 +119,9 @@ export class SearchCalls {
     const { time } = cluster;
     const isIdle = (): boolean =>
       this.#openWrites.size + this.#openSearches.size === 0 &&
-      cluster.running().every(({ deploys }) => deploys!.underWay.length === 0);
+      cluster.running().every(({ deploys }) => deploys!.underWay.length === 0) &&
+      // A node that has missed a release during the faults catches up by itself.
+      new Set(this.#editions()).size <= 1;
     await time.run({ untilAt: time.now + 4 * patience.faultsMs, condition: isIdle });
     await this.#judgeQuietly("after the faults", rest, patience.faultsMs);
     for (let i = 0; i < quietReleaseCount; i++) {
