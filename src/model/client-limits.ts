@@ -21,11 +21,8 @@ export const clientLimits = {
   helloFrameBytesMax: 8 * 1024,
   /** The maximum number of calls in flight per connection. */
   callsPerConnectionMax: 1_024,
-  /**
-   * The maximum number of partition log positions that one reply reports to the client's session.
-   * Those of the call itself take priority over those of further calls that it led to.
-   */
-  seenPositionsMax: 256,
+  /** A reply can report a position in every partition of the largest cluster, and a few about its own. */
+  seenPositionsMax: 65_536 + 8,
   /** The maximum length of a session token: several times what 65,536 partitions need. */
   tokenLengthMax: 1_048_576,
   /** The maximum nesting depth of `ctx.get` calls, and the maximum length of a pipe. */

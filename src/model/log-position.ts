@@ -3,7 +3,6 @@
  * shown older state.
  */
 import type { PartitionId } from "./ids.ts";
-import { clientLimits } from "./client-limits.ts";
 import { compareTerms, type Term } from "./term.ts";
 
 export interface LogPosition {
@@ -38,15 +37,13 @@ export function isLabel({ term }: LogPosition, label: Label): boolean {
   return term.process === label;
 }
 
-/** Lists the positions of a reply, with a label before those of searches if there is room for it. */
+/** Lists the positions of a reply, with a label before those of searches. */
 export function withSearched(
   called: readonly SeenPosition[],
   searched: readonly SeenPosition[],
 ): readonly SeenPosition[] {
   if (searched.length === 0) return called;
-  const hasRoom = called.length + searched.length < clientLimits.seenPositionsMax;
-  const label = hasRoom ? [labelFor(searched[0]!.partition, "searched")] : [];
-  return [...called, ...label, ...searched];
+  return [...called, labelFor(searched[0]!.partition, "searched"), ...searched];
 }
 
 /**

@@ -66,7 +66,6 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "keys in `ctx.transact`, including the handler's own key": count(limits.transactionKeysMax),
   "encoded changes of a transaction": bytes(limits.transactionBytesMax),
   "session token": bytes(limits.tokenLengthMax),
-  "partitions that one reply adds to a session": count(limits.seenPositionsMax),
   "timer id": `${count(timerIdLengthMax)} characters`,
   "time until a timer fires or a key expires": `${count(timerDelayMsMax / 86_400_000)} days`,
   "encoded state, excluding tables, texts, lists and documents": bytes(scalarBytesMax),

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { doctorOf } from "../../src/gateway/views/doctor.ts";
 import { ofNodes } from "../../src/runtime/clients/access.ts";
-import { account, openBank } from "../features/bucket/bank.ts";
+import { openBank } from "../features/bucket/bank.ts";
 
 test("doctor names a field whose kind a restart has changed", async () => {
   const bank = await openBank({ hasDisks: true });
@@ -21,23 +21,4 @@ test("doctor names a field whose kind a restart has changed", async () => {
   assert.deepEqual(await findings(), [
     "account.state.balance has become a register, but holds a counter in some keys, which cannot use it",
   ]);
-});
-
-test("a call that uses more partitions than its session can note is logged once", async () => {
-  const payroll = defineFunction({
-    handlers: {
-      async pay(ctx, count: number) {
-        for (let at = 0; at < count; at++) await ctx.get(account, `k${at}`).deposit(1);
-      },
-    },
-  });
-  const bank = await openBank({ partitionCount: 1_024 }, { payroll });
-  await bank.start(["a"], { bucket: undefined });
-  const handle = bank.node().session("").get<typeof payroll>("payroll", "x");
-  const counts: number[] = [];
-  for (const count of [200, 400, 400]) {
-    await bank.time.settled(handle.pay(count));
-    counts.push(bank.logs.filter((line) => line.includes("add to a session")).length);
-  }
-  assert.deepEqual(counts, [0, 1, 1]);
 });

@@ -1,12 +1,11 @@
 /** Adds what a search has shown to its session. */
 import type { PartitionId } from "../../model/ids.ts";
 import { labelFor, type SeenPosition } from "../../model/log-position.ts";
-import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 
-/** Searches fill at most half of a reply's positions, which leaves room for what its call has changed. */
-export const searchedPositionsMax = limits.seenPositionsMax / 2;
+/** A search of more partitions adds only those of the keys that it shows, which keeps a session's token short. */
+export const searchedPositionsMax = 128;
 
 /** The positions up to which this node shows these partitions. */
 export function positionsOf(runtime: Runtime, partitions: readonly PartitionId[]): SeenPosition[] {
@@ -19,6 +18,5 @@ export function positionsOf(runtime: Runtime, partitions: readonly PartitionId[]
 /** Adds what a search has shown to the session of the turn that made it. */
 export function noteSearched(turn: Turn, seen: readonly SeenPosition[]): void {
   if (seen.length === 0) return;
-  const labelled = [labelFor(seen[0]!.partition, "searched"), ...seen];
-  turn.noteSeen(labelled, Math.max((turn.seen?.positions ?? []).length, searchedPositionsMax));
+  turn.noteSeen([labelFor(seen[0]!.partition, "searched"), ...seen]);
 }

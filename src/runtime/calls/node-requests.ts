@@ -8,14 +8,12 @@ import { assert } from "../../model/assert.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
 import { newestPositions, withSearched, type SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { Logger, Timers } from "../../platform/platform.ts";
 import { errorCodeOf } from "../../routing/retry-policy.ts";
 import { replyFlags, type CallMessage } from "../../wire/messages.ts";
 import type { Defects } from "../diagnostics/defects.ts";
-import { sessionLimitWarning, warnOnce } from "../diagnostics/warn-once.ts";
 import type { Links } from "../links/links.ts";
 import { answering, type NodeRequest, type Operations, type RequestName } from "../operations.ts";
 import type { Routes } from "../cluster/routes.ts";
@@ -133,7 +131,7 @@ export class NodeRequests {
 
   /** Handles an incoming node-level request, and sends the answer to `origin`. */
   serve(call: CallMessage, origin: Origin): CallUnderWay {
-    const { self: node, defects, logger } = this.#options;
+    const { self: node, defects } = this.#options;
     const { id, operation, functionName, timeoutMs, hop: hops } = call;
     let isOpen = true;
     const end = (answer?: Parameters<Origin["answer"]>[0]): void => {
@@ -144,9 +142,7 @@ export class NodeRequests {
     };
     let seen: readonly SeenPosition[] | undefined;
     const noteSeen = (more: readonly SeenPosition[]): void => {
-      const all = newestPositions([...(seen ?? []), ...more]);
-      if (all.length > limits.seenPositionsMax) warnOnce(logger, functionName, sessionLimitWarning);
-      seen = all.slice(0, limits.seenPositionsMax);
+      seen = newestPositions([...(seen ?? []), ...more]);
     };
     const reply = (value: Uint8Array): void => {
       const flags = seen === undefined ? 0 : replyFlags.seen;

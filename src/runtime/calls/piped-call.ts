@@ -218,7 +218,7 @@ class PipedCall implements CallUnderWay {
       flags: reply.flags | (end.degraded ? replyFlags.degraded : 0),
       copies: Math.min(reply.copies, end.copies),
       node: end.node,
-      seen: seen.slice(0, limits.seenPositionsMax),
+      seen,
       value: end.value,
     });
   }

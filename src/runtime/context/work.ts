@@ -4,11 +4,11 @@
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { lastingMark, type CallName } from "../../model/call-metadata.ts";
-import { splitEntityName, type EntityName } from "../../model/ids.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { okOutcome } from "../../state/envelope/outcome.ts";
-import { warnOnce } from "../diagnostics/warn-once.ts";
 import { callerAfter, triggerCaller } from "../outbox/outbox-caller.ts";
 import { lastingMs } from "../turns/retention.ts";
 import type { Trigger } from "../turns/turn-request.ts";
@@ -48,9 +48,8 @@ const fillMax = 1 / 2;
 /** A record with an empty path would be taken for that of a send, and replace those before it. */
 const aliasPath = "?";
 const unsettled = { received: 0, settled: 0 };
-const noRoomWarning =
-  "this node has too little memory left to remember the ids of failed work, " +
-  "so a retry of such work may get another ctx.callId";
+const noRoom =
+  "this node has too little memory left to remember the ids of failed work: add memory or nodes, or try again later";
 
 /** Whether another run of a turn's call would have the same name. */
 export function hasName({ request }: Turn): boolean {
@@ -83,13 +82,14 @@ export function workUnder(own: WorkName, { dedupeIfAny: dedupe, retryBytes }: En
   return { caller: marked === undefined ? caller : callerAfter(caller, marked), number };
 }
 
-/** Makes the send or trigger `own` of a draft's key continue `work`, unless memory is short. */
+/**
+ * Makes the send or trigger `own` of a draft's key continue `work`.
+ * @throws LatticeError `overloaded` if memory is short. Without an alias, the retry would get another `ctx.callId`
+ */
 export function recordAlias(draft: Draft, services: TurnServices, own: WorkName, work: Work): void {
   const { caller, number, origin = null, isForced = false } = work;
-  if (!isForced && (services.store.retryFill ?? 0) > fillMax) {
-    const { functionName } = splitEntityName(draft.entity.name);
-    return warnOnce(services.platform.logger, functionName, noRoomWarning);
-  }
+  if (!isForced && (services.store.retryFill ?? 0) > fillMax)
+    throw new LatticeError("overloaded", `${draft.entity.name}: ${noRoom}`);
   draft.recordNote({
     caller: aliasName(own.caller),
     number: own.number,

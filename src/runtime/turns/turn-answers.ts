@@ -10,7 +10,6 @@ import type { LatticeError } from "../../model/error.ts";
 import { labelFor, withSearched, type SeenPosition } from "../../model/log-position.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
-import { sessionLimitWarning, warnOnce } from "../diagnostics/warn-once.ts";
 import type { HookLists } from "../hooks.ts";
 import type { TurnMeter } from "../metering/turn-meter.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
@@ -285,7 +284,7 @@ function mustConfirmTerm({ request, operation, part }: Turn, { store }: TurnServ
  * will be compared with those of other replicas, two extra positions come first: that of the state
  * which was read, and that of the latest change of owners.
  */
-function seenBy(turn: Turn, { store, platform }: TurnServices): readonly SeenPosition[] {
+function seenBy(turn: Turn, { store }: TurnServices): readonly SeenPosition[] {
   const { standing } = turn;
   const { address, metadata } = turn.request;
   if (standing === undefined && !metadata.inSession) return nothingSeen;
@@ -293,8 +292,7 @@ function seenBy(turn: Turn, { store, platform }: TurnServices): readonly SeenPos
   const marks = standing === undefined ? [] : [standing.shown, standing.ownersSetAt];
   const first = marks.map((mark) => ({ partition, mark }));
   if (!metadata.inSession) return first;
-  const { positions = [], onlySearched, isIncomplete = false } = turn.seen ?? {};
-  if (isIncomplete) warnOnce(platform.logger, address.functionName, sessionLimitWarning);
+  const { positions = [], onlySearched } = turn.seen ?? {};
   const called = positions.filter((one) => !onlySearched!.has(one.partition));
   const searched = positions.filter((one) => onlySearched!.has(one.partition));
   return withSearched([...first, ...ownPosition(turn, store), ...called], searched);

@@ -13,7 +13,6 @@ import { stricterAcks, type OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
@@ -505,8 +504,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.seen;
   }
 
-  noteSeen(seen: readonly SeenPosition[], countMax = limits.seenPositionsMax - 3): void {
-    if (seen.length > 0) (this.#open().seen ??= new SeenByCalls()).add(seen, countMax);
+  noteSeen(seen: readonly SeenPosition[]): void {
+    if (seen.length > 0) (this.#open().seen ??= new SeenByCalls()).add(seen);
   }
 
   /** Whether the turn has not committed, and every handler that it has called is in that state too. */
