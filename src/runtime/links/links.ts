@@ -272,8 +272,9 @@ export class Links {
     if (kind === "data") link.dataHeardAt = this.#options.platform.clock.now();
     else link.hasHeardControl = true;
     if (message.type === "echo" && !message.reply) link.echo(kind);
-    if (message.type !== "goodbye") this.#options.events.message(peer, message);
-    else if (message.reason === "leaving") link.goodbye = true;
+    if (message.type === "goodbye") link.goodbye ||= message.reason === "leaving";
+    else if (kind === "data" && !link.isUp) link.early.push(message);
+    else this.#options.events.message(peer, message);
   }
 
   #attach(
@@ -304,6 +305,8 @@ export class Links {
       if (this.#links.get(peer.id) === link) this.#dialler.forgive(peer.address);
     });
     this.#options.events.linkUp(peer);
+    for (const message of link.early.splice(0))
+      if (this.link(peer.id) === link) this.#options.events.message(peer, message);
   }
 
   /** Keeps reading a superseded channel for a short time, then closes it. */

@@ -38,6 +38,8 @@ export class PeerLink {
   goodbye = false;
   /** Whether the link has been reported as up (`linkUp`), and not yet as down. */
   announced = false;
+  /** What the data channel has brought before the link was up at this end, when no answer could leave. */
+  readonly early: Message[] = [];
   readonly #slots = new Map<LinkChannel, ChannelSlot>();
   readonly #lingering = new Set<MessageChannel>();
 

@@ -64,3 +64,17 @@ test("what was sent over a young link that the other side has lost is not waited
   const cluster = await callDuring({ seed: 9, entry: "c", leader: "a", hurt });
   await cluster.end();
 });
+
+test("a call is answered whose data channel overtakes the handshake of the control channel", async () => {
+  for (let late = 0; late < 8; late++) {
+    const hurt = ({ network }: VirtualCluster): void => {
+      let count = 0;
+      network.reset("a", "c");
+      // One packet is late, as after a retransmission.
+      const delayMs = (): number => (count++ === late ? 300 : 1);
+      network.setLink("a", "c", { delayMs, bytesPerMs: 100_000 });
+    };
+    const cluster = await callDuring({ seed: 10, entry: "a", leader: "c", hurt });
+    await cluster.end();
+  }
+});

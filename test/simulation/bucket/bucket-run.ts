@@ -187,20 +187,29 @@ export class BucketRun {
     return isClosed || isStopping;
   }
 
-  #takeOver(old: readonly NodeId[]): Promise<boolean> {
+  async #takeOver(old: readonly NodeId[], force = false): Promise<boolean> {
     const { successors, ending } = this.#plan;
-    const bucket = { ...this.#plan.options, takeOver: ending === "hand over" };
+    const bucket = { ...this.#plan.options, takeOver: ending === "hand over", force };
     const from = this.#setting.scenario.hasDisks ? bucket.url : undefined;
     // With the old addresses among their seeds, they keep dialing the old nodes.
     const options = { join: [...successors, ...old], createWith: successors.length, bucket, from };
     this.#watch.successors = successors;
     this.#setting.note(`start ${successors.join(" ")}`);
     const lives = successors.map((id) => this.#cluster.start(id, options));
-    return this.#expect("S8", () => {
+    // What was saved aside while the clock was ahead looks newer than it is, so an operator must choose.
+    const needsForce = (): boolean =>
+      !force &&
+      this.#setting.scenario.faults.includes("clock-jump") &&
+      lives.some(({ problem }) => problem?.message.includes("saved aside") === true);
+    const hasEnded = await this.#expect("S8", () => {
+      if (needsForce()) return undefined;
       const late = lives.find(({ node }) => node?.isReady !== true);
       if (late === undefined) return whyBusy(this.#nodes(successors));
       return `${late.id} is not ready: ${late.problem?.message ?? "it waits"}`;
     });
+    if (!needsForce()) return hasEnded;
+    for (const id of successors) this.#cluster.crash(id);
+    return this.#takeOver(old, true);
   }
 
   async #wake(old: readonly NodeId[]): Promise<void> {
