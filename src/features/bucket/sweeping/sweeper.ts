@@ -57,9 +57,10 @@ export class Sweeper {
     const name = instantNameOf((await oldestToKeep(archive, newest, time)) ?? "");
     if (name === undefined || name.at < oldestAt) return;
     const oldest = await archive.readWithBases(name.key);
-    await this.#head.change((head) =>
+    const changed = await this.#head.change((head) =>
       (head.oldestAt ?? 0) < name.at ? { oldestAt: name.at, oldestShiftMs: name.shiftMs } : {},
     );
-    await sweepBefore(archive, oldest);
+    // A head that has been closed meanwhile takes no change, and still promises the old instants.
+    if ((changed.oldestAt ?? 0) >= name.at) await sweepBefore(archive, oldest);
   }
 }
