@@ -39,6 +39,8 @@ export class ForkBasis<E extends ReplicatedEntity<E>> {
   /** Whether `base` holds no commit, not even one of the fork. */
   readonly #isBlank: boolean;
   #steps: Step[] = [];
+  /** The idempotent commits of the log that no call has run on yet. */
+  readonly #idempotent: Step[] = [];
   readonly #byCall = new Map<string, Step>();
   /** For each request in the log, the last commit that had an effect, or else the first. */
   readonly #byRequest = new Map<number | undefined, Step>();
@@ -74,7 +76,7 @@ export class ForkBasis<E extends ReplicatedEntity<E>> {
     // The commit of another fork is that fork's to carry.
     if (!isTermWriter(commit.writer)) return;
     const { call, request, isEmpty, isIdempotent } = this.#rules.describe(commit);
-    step.isKept = isIdempotent;
+    if (isIdempotent) this.#idempotent.push(step);
     if (call !== undefined) this.#byCall.set(call, step);
     if (request !== undefined && !(isEmpty && this.#byRequest.has(request)))
       this.#byRequest.set(request, step);
@@ -89,6 +91,11 @@ export class ForkBasis<E extends ReplicatedEntity<E>> {
     const repeated = isEmpty ? this.#byRequest.get(request) : undefined;
     if (repeated !== undefined) repeated.isKept = true;
     this.#steps.push(ownStep(commit));
+  }
+
+  /** Keeps the idempotent commits, because a call that repeats one of them leaves no trace. */
+  keepIdempotent(): void {
+    for (const step of this.#idempotent.splice(0)) step.isKept = true;
   }
 
   /** Keeps the commit of a call, and returns whether it is one of the log's. */

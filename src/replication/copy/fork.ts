@@ -129,6 +129,11 @@ export class Fork<E extends ReplicatedEntity<E>> {
     return { first, previous: Math.max(first, previous) };
   }
 
+  /** Notes that a call runs on the entity. One that is refused leaves the log's commits to their fate. */
+  serve(name: EntityName): void {
+    this.#bases.get(name)?.keepIdempotent();
+  }
+
   /** Makes sure that a call's commit in the log is merged. Returns false if the log has none. */
   keep(name: EntityName, call: string): boolean {
     return this.#bases.get(name)?.keep(call) ?? false;
