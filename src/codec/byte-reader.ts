@@ -59,21 +59,18 @@ export class ByteReader {
   }
 
   u32(): number {
-    if (4 > this.#end - this.#at) endsEarly();
     const bytes = this.#bytes;
     const at = this.#at;
-    this.#at = at + 4;
+    this.skip(4);
     const low = bytes[at]! | (bytes[at + 1]! << 8);
     return (low | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
   }
 
   f64(): number {
-    if (8 > this.#end - this.#at) endsEarly();
+    this.skip(8);
     const bytes = this.#bytes;
     this.#view ??= new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    const value = this.#view.getFloat64(this.#at, true);
-    this.#at += 8;
-    return value;
+    return this.#view.getFloat64(this.#at - 8, true);
   }
 
   /** Reads an unsigned LEB128 integer: at most 2^53 − 1, in at most 8 bytes. */

@@ -41,7 +41,10 @@ export function encodeValue(value: Value): Uint8Array {
   if (typeof value === "number" && (value & 0xffff) === value) return encodeShort(value);
   if (value === null) return nullBytes;
   if (value === true) return trueBytes;
-  if (value === false) return falseBytes;
+  return value === false ? falseBytes : encodeAny(value);
+}
+
+function encodeAny(value: Value): Uint8Array {
   // Discard what an earlier failure, for lack of memory or stack, may have left.
   writer.truncate(0);
   writeValue(value);
@@ -139,14 +142,7 @@ function writeCount(count: number, few: number, many: number): void {
 /** The fast path for encoding an integer of 0 … 65,535, which is the usual result of a counter. */
 function encodeShort(value: number): Uint8Array {
   if (value >= sharedIntegers) return Uint8Array.of(0xcd, value >> 8, value);
-  let bytes = integers[value];
-  if (bytes === undefined) {
-    if (value < 0x80) bytes = Uint8Array.of(value);
-    else if (value < 0x100) bytes = Uint8Array.of(0xcc, value);
-    else bytes = Uint8Array.of(0xcd, value >> 8, value);
-    integers[value] = bytes;
-  }
-  return bytes;
+  return (integers[value] ??= encodeAny(value).slice());
 }
 
 /**

@@ -87,7 +87,7 @@ export class ClientLogin implements MessageHandlers {
     // The credentials arrived in time, and their check has its own timeout.
     if (this.#next === undefined) this.#timer?.cancel();
     const { access, channel } = this.#options;
-    const { headers, remoteAddress } = channel;
+    const { headers = {}, remoteAddress } = channel.origin;
     const credentials = { token, headers, remoteAddress };
     access.admit(credentials).then(
       (principal) => {

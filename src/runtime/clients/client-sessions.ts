@@ -377,7 +377,7 @@ function write(channel: MessageChannel, message: Message): LatticeError | undefi
 function namingUser(
   welcome: WelcomeMessage,
   { id }: Principal,
-  { headers }: MessageChannel,
+  { origin: { headers = {} } }: MessageChannel,
 ): WelcomeMessage {
   if (id === "") return welcome;
   const features = [...welcome.features, ...(headers["cookie"] ? [] : [noCookiesFeature])];

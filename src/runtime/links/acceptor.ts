@@ -167,8 +167,9 @@ export class Acceptor {
       channel.close(closeCodes.handshake, "the first message must be hello");
       return undefined;
     }
-    if (message.node !== undefined && (this.#options.hasSecret || channel.isRelayed)) {
-      if (!channel.isProven) {
+    const { isRelayed = false, isProven = false, remoteAddress } = channel.origin;
+    if (message.node !== undefined && (this.#options.hasSecret || isRelayed)) {
+      if (!isProven) {
         channel.close(closeCodes.unauthenticated, secretMissingText);
         return undefined;
       }
@@ -177,7 +178,7 @@ export class Acceptor {
     const local = this.#options.local();
     const refused = this.#closed
       ? refusal("leaving", "this node is leaving")
-      : refuseMismatch(local, message, channel.remoteAddress);
+      : refuseMismatch(local, message, remoteAddress);
     if (refused !== undefined) {
       this.#refuse(channel, this.#originFirst(refused, message), message.node);
       return undefined;

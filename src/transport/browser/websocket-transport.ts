@@ -64,9 +64,7 @@ export class BrowserWebSocketTransport implements Transport {
 
   /** Always rejects with `failed_precondition`, because browsers cannot listen. */
   listen(): Promise<Listener> {
-    return Promise.reject(
-      new LatticeError("failed_precondition", "a browser cannot listen: dial a node instead"),
-    );
+    return Promise.reject(new LatticeError("failed_precondition", "a browser cannot listen"));
   }
 }
 
