@@ -55,11 +55,7 @@ const needs: readonly Need[] = [
   [(s) => s.hasDisks && s.loss?.returns === "after", /^lost-owners/],
   [(s) => s.coldKeys, /^folding-/],
   [(s) => !s.coldKeys && s.replicas <= 3, /-tail$|^shipments-|-own-records$/],
-  [
-    (s) => s.weights.send > 0 && s.bucket === undefined && s.serveShare < 1,
-    /notes|^inherited-moves/,
-  ],
-  [(s) => s.buggify.outboxEvery !== undefined && s.flowBurstCount > 0, /^inherited-moves/],
+  [(s) => s.weights.send > 0 && s.bucket === undefined && s.serveShare < 1, /notes/],
   [(s) => s.lostShare > 0.04, /^digest-|^receipts-|^shipments-/],
   // A follower needs a digest to learn of a commit only if there are five owners, and no later call to its partition.
   [(s) => s.replicas === 5 && s.partitionCount === 16, /^digest-/],
