@@ -30,7 +30,7 @@ const token = "ann's token";
 const authLines = `
 import { tokenAuth } from "latticework/node";
 export const auth = tokenAuth([
-  { id: "ann", sha256: "${createHash("sha256").update(token).digest("hex")}" },
+  { id: "ann", sha256: "${createHash("sha256").update(token).digest("hex")}", grants: [{ may: ["call", "query", "watch"] }] },
 ]);
 `;
 

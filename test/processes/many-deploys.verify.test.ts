@@ -21,7 +21,9 @@ test("200 deploys leave the heap level", async (t) => {
       await answer.text();
       if ((await node.get("greeter", "a").greet()).join() !== count + "," + count) throw new Error("old code");
       if (count % 50 !== 0) continue;
-      for (let round = 0; round < 3; round++) await gc({ type: "major", execution: "async" });
+      // V8 caches the text of compiled code until memory is short, which a last resort imitates.
+      for (let round = 0; round < 3; round++)
+        await gc({ type: "major", execution: "async", flavor: "last-resort" });
       const { heapUsed, arrayBuffers } = process.memoryUsage();
       used.push(Math.round((heapUsed + arrayBuffers) / 1e5) / 10);
     }

@@ -438,7 +438,15 @@ const ofNodes: Readonly<Record<string, readonly Probe<Stage>[]>> = {
     [
       "handler_error",
       async ({ http, client }) => {
-        const line = { function: "migrating", key: "m", version: 1, state: { count: 1 } };
+        // Only a line from an export is stored although its migration fails.
+        const changedAt = new Date().toISOString();
+        const line = {
+          function: "migrating",
+          key: "m",
+          version: 1,
+          state: { count: 1 },
+          changedAt,
+        };
         await http("/admin/import", post(`${JSON.stringify(line)}\n`));
         await client.get("migrating", "m").add();
       },
@@ -573,7 +581,6 @@ const others: Readonly<Record<string, readonly string[]>> = {
     "data that a node holds for its editors",
   ],
   "a limit that is passed here is reached first, or by the same calls": [
-    "partitions that one reply adds to a session",
     "keys starting to follow one key at the same time",
     "calls waiting in the [backlog](overload.md)",
     "background calls that began recently",

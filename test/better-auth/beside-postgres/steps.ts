@@ -8,7 +8,6 @@ export const differences: Readonly<Record<string, string>> = {
   "age is 1.5": "a number field holds any number, and PostgreSQL's an integer of 32 bits",
   "age is 3000000000": "the same",
   'name is "a\\u0000b"': "PostgreSQL cannot store the character 0",
-  "a pattern with a wildcard": "% and _ are ordinary characters",
   "add to null": "an increment starts from 0 in a field without a value",
   "leave out a field that says nothing": "only required: true refuses null",
   "read a bigint": "it is a number, and PostgreSQL's driver returns a text",

@@ -147,7 +147,7 @@ function parsedBytes(update: Uint8Array): number {
 export const proof = clusterProof("test/proof/support/documents/functions.ts", {
   control: "a fresh document keeps the history",
   fault: [
-    "src/state/drafts/document-draft.ts",
+    "src/state/documents/document-draft.ts",
     "? fresh : undefined",
     "? requireYjs().encodeStateAsUpdate(document) : undefined",
   ],

@@ -74,7 +74,7 @@ async function run({ cluster, client, smoke, say }: Stage<Functions>) {
 export const proof = clusterProof("test/proof/support/documents/functions.ts", {
   control: "nodes undo what a client has typed offline",
   fault: [
-    "src/state/drafts/document-draft.ts",
+    "src/state/documents/document-draft.ts",
     "?? judge(step)",
     '?? (update.length > 200 ? "" : judge(step))',
   ],

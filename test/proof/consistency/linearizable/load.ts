@@ -27,6 +27,7 @@ import {
 
 /** What the proof asks of queries, and its control does not. */
 const linearizable = { readFrom: "linearizable" } as const;
+const anywhere = { readFrom: "any" } as const;
 
 const tickMs = 5;
 /** Hasty clients give up sooner than anybody can take over, and do not know what has become of it. */
@@ -149,7 +150,8 @@ class HistoryLoad {
     const { functionName, key } = objectOf(n);
     const call = `c${this.#calls}`;
     const input = operation === "write" ? call : operation === "add" ? 1 : undefined;
-    const options = operation === "read" && this.#plan.areReadsLinearizable ? linearizable : {};
+    const ofReads = this.#plan.areReadsLinearizable ? linearizable : anywhere;
+    const options = operation === "read" ? ofReads : {};
     // The operations differ between the two functions; here they are named by data.
     const handle = client
       .get(functionName, key)
