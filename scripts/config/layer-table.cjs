@@ -31,6 +31,7 @@ const belowRuntime = [
   "transport/node",
   "membership",
   "replication",
+  "commitment",
   "routing",
   "storage",
 ];
@@ -88,6 +89,7 @@ exports.layers = {
   },
   membership: { imports: ["model", "wire", "codec/utf8"], ...pure },
   replication: { imports: ["model", "wire", "ring", "state"], ...pure },
+  commitment: { imports: ["model", "platform/transient-map", "wire", "state"], ...pure },
   routing: { imports: ["model", "wire", "ring/partition"], ...pure },
   storage: {
     imports: ["model", "platform", "codec"],
@@ -104,7 +106,7 @@ exports.layers = {
   /** Of the runtime only what `Runtime` and `Hooks` lead to; of each other, what `featureUses` says. */
   features: {
     imports: [
-      ...["model", "platform", "codec", "definition", "wire", "state"],
+      ...["model", "platform", "codec", "definition", "wire", "state", "commitment"],
       ...["membership/member", "replication/replica", "ring/partition"],
       ...["runtime/feature", "runtime/hooks", "runtime/operations", "runtime/scheduler"],
       ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],

@@ -9,6 +9,9 @@ import { randomBelow, type Random } from "./random.ts";
 
 const halfRange = 2 ** 52;
 
+/** The writer of the ledger entries that a frozen copy makes of notes. */
+export const notesWriter: WriterId = 2;
+
 export function termWriter(random: Random): WriterId {
   return 2 * (1 + randomBelow(random, halfRange - 1));
 }

@@ -471,11 +471,12 @@ export class LatticeNode {
   }
 
   get #transfer(): Reading & Writing {
-    const { partitions, registry, caller, clusterClock, expiryNow, foundation } = this.#parts;
+    const { partitions, registry, caller, clusterClock, expiryNow, foundation, hooks } =
+      this.#parts;
     const { platform } = foundation;
     const now = (): number => clusterClock.read(platform.clock.now());
     const { cuts, loads } = this.backups;
-    return { partitions, registry, caller, platform, now, expiryNow, cuts, loads };
+    return { partitions, registry, caller, platform, now, expiryNow, cuts, loads, hooks };
   }
 
   /**

@@ -579,6 +579,8 @@ export class NodeParts {
         // A follower with cold keys stacks its commits on the images in its log.
         isReadByFollowers: (name) =>
           hasColdKeys || this.hooks.isReadByFollowers.some((isRead) => isRead(name)),
+        takeUpIntents: (partition, leadership) =>
+          this.hooks.transactor?.takeUp(partition, leadership) === true,
       }),
       calls: this.caller,
       watchedCalls: () => this.hooks.watchedCalls,

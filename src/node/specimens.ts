@@ -13,8 +13,14 @@ import type { Trace } from "../definition/contexts.ts";
 import { BatchRun as QueryRun, KeyQuery } from "../features/search/pages/batch.ts";
 import { Attempt } from "../features/transactions/attempt.ts";
 import { Branch } from "../features/transactions/branch.ts";
-import { Delivery } from "../features/transactions/decisions.ts";
-import { HeldIntent } from "../features/transactions/intents.ts";
+import { Decision } from "../commitment/decisions.ts";
+import { Line as ChangeLine, Place as ChangePlace } from "../commitment/line.ts";
+import { Round } from "../commitment/round.ts";
+import { Share } from "../commitment/share.ts";
+import { Arrival } from "../commitment/step-queue.ts";
+import { PlaceOwner } from "../features/transactions/places.ts";
+import { Preparation } from "../features/transactions/preparation.ts";
+import { RootCommit } from "../features/transactions/root-commit.ts";
 import { LockedKey, Step } from "../features/transactions/locked-key.ts";
 import { OpenWork } from "../runtime/context/open-work.ts";
 import { OpenChange } from "../features/transactions/open-changes.ts";
@@ -85,8 +91,15 @@ const transient = [
   KeyQuery,
   Attempt,
   Branch,
-  Delivery,
-  HeldIntent,
+  Decision,
+  ChangeLine,
+  ChangePlace,
+  PlaceOwner,
+  Round,
+  Share,
+  Arrival,
+  Preparation,
+  RootCommit,
   LockedKey,
   Step,
   Participant,

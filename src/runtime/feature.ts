@@ -7,6 +7,7 @@ import type { Functions } from "../definition/function-definition.ts";
 import type { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId } from "../model/ids.ts";
 import type { Compute } from "../platform/compute.ts";
+import type { Step } from "../wire/step-messages.ts";
 import type { Buggify } from "./buggify.ts";
 import type { AddressCache } from "./calls/address-cache.ts";
 import type { NodeCaller } from "./calls/node-caller.ts";
@@ -121,13 +122,20 @@ export interface Runtime extends TurnServices {
   readonly follow: HandleCallee["watch"];
   /** Sends requests to a particular node. */
   readonly requests: Pick<NodeRequests, "peers" | "ask" | "askAll" | "askPrimary" | "reaches">;
+  /** Sends a step of a transaction over the link to another node. Returns false if there is none. */
+  readonly sendStep: (node: NodeId, step: Step) => boolean;
+  /** Whether the node saves to a bucket. */
+  readonly hasBucket: boolean;
   /**
    * A token that lets a client connection act as this node. Peers that are linked to this node
    * accept it, and grant the permissions of a node (the principal `ofNodes`).
    */
   readonly ownToken: string;
   readonly operations: Pick<Operations, "get" | "isForClients" | "authorize">;
-  readonly hooks: Pick<HookLists, "tellNode" | "workBefore" | "prepareCode" | "of" | "admit">;
+  readonly hooks: Pick<
+    HookLists,
+    "tellNode" | "workBefore" | "prepareCode" | "of" | "admit" | "transactor"
+  >;
   readonly routes: Pick<Routes, "primaryOf" | "ownersOf" | "partitionCount" | "epoch">;
   readonly cluster: Pick<ClusterDriver, "members" | "unheard" | "loopDelaysMs">;
   /** Whether this node has created or found its cluster. */

@@ -2,23 +2,17 @@
  * Turns an intent into ordinary commits. It may have been stored by another primary, or in another
  * cluster, so its commits get new numbers. No handler runs again.
  */
-import type { WriterId } from "../model/ids.ts";
 import { StateCommit } from "./commit.ts";
-import { feedField } from "./crdt/field-tag.ts";
+import { feedField, ledgerField } from "./crdt/field-tag.ts";
 import type { Entity } from "./entity.ts";
-import { intentId, ledgerChange, type Intent } from "./envelope/ledger.ts";
+import { endOfIntent, type Intent } from "./envelope/ledger.ts";
 import { sendsPerCommitMax } from "./envelope/outbox.ts";
+import type { Target } from "./ledger-commit.ts";
 import { migrated, migrationIn } from "./migrations.ts";
 import type { Operation } from "./operation.ts";
 import { retarget } from "./retarget.ts";
 
-interface Target {
-  readonly entity: Entity;
-  readonly writer: WriterId;
-  readonly usedUp: number;
-}
-
-/** Returns the commits that make an intent's changes. The first also removes the intent. */
+/** Returns the commits that make an intent's changes. They also remove the intent from a ledger. */
 export function commitsOfIntent({ entity, writer, usedUp }: Target, intent: Intent): StateCommit[] {
   const state = intent.commits.length > 1 ? entity.clone() : entity;
   let madeOn = intent.incarnation;
@@ -28,7 +22,7 @@ export function commitsOfIntent({ entity, writer, usedUp }: Target, intent: Inte
     const id = { entity: entity.name, writer, sequence: (last || usedUp) + 1 };
     const incarnation = incarnationAfter(state.incarnation, madeOn, original.incarnation);
     const operations = operationsOf(original, id, state, incarnation === state.incarnation);
-    if (index === 0) operations.push(ledgerChange(entity, writer, intentId));
+    operations.push(endOfIntent);
     const { hybridTime } = original;
     const begins = last === 0 && usedUp > 0;
     const commit = new StateCommit(id, { incarnation, hybridTime, operations, begins });
@@ -59,6 +53,7 @@ function operationsOf(
   const ofFeed: Operation[] = [];
   const others: Operation[] = [];
   for (const operation of original.operations) {
+    if ("path" in operation && operation.path[0] === ledgerField) continue;
     if (operation.type === "park") {
       // The parked send belongs to this same commit, so its number moves with the commit's sequence.
       const number = operation.number + (dot.sequence - original.sequence) * sendsPerCommitMax;

@@ -8,7 +8,8 @@
  */
 import { encodeValue } from "../codec/value-bytes.ts";
 import { unreachable } from "../model/assert.ts";
-import type { EntryFields } from "./crdt/cell-entry.ts";
+import { seenInCell, type EntryFields } from "./crdt/cell-entry.ts";
+import { asCell } from "./crdt/dict-node.ts";
 import type { StateCommit } from "./commit.ts";
 import { Contents } from "./crdt/contents.ts";
 import { DedupeTable } from "./envelope/dedupe.ts";
@@ -109,11 +110,14 @@ function isApart(operation: WriteOperation | RemoveOperation): operation is Apar
  */
 function performApart(parts: EntityParts, commit: StateCommit, operation: ApartOperation): void {
   const { path } = operation;
-  const part =
-    path[0] === feedField
-      ? (parts.feedIfAny ??= new Contents())
-      : (parts.ledgerIfAny ??= new Contents());
-  const removal = removalOf(parts, commit, operation.seen);
+  const isOfFeed = path[0] === feedField;
+  if (!isOfFeed && operation.type === "remove" && parts.ledgerIfAny === undefined) return;
+  const part = isOfFeed
+    ? (parts.feedIfAny ??= new Contents())
+    : (parts.ledgerIfAny ??= new Contents());
+  // An entry of the ledger may have come from a note, which the commit's writer has never seen as one.
+  const seen = isOfFeed ? operation.seen : seenInCell(asCell(part.at(path)), commit.writer);
+  const removal = removalOf(parts, commit, seen);
   if (operation.type === "remove") part.remove(path, removal);
   else {
     const entry = entryOf(commit, operation);

@@ -18,12 +18,13 @@ export function ifCommitted(entity: Entity): Entity {
 }
 
 /**
- * Returns what a key held at an instant of the whole cluster. Its intent counts if the root had
- * decided by then. A root keeps its decision until no key has the intent (rule T6), so none is missed.
- * @param root the key that its intent names, at the same instant
+ * Returns what a key held at an instant of the whole cluster. Its intent counts if it was
+ * decided by then. A decider keeps its decision until no key has the intent (rule T6), so none is missed.
+ * @param decider the key that its intent names, at the same instant
  */
-export function settled(entity: Entity, root: Entity | undefined): Entity {
+export function settled(entity: Entity, decider: Entity | undefined): Entity {
   const attempt = attemptOfIntent(entity);
-  const isDecided = attempt !== undefined && root !== undefined && decisionsOf(root).has(attempt);
+  const isDecided =
+    attempt !== undefined && decider !== undefined && decisionsOf(decider).has(attempt);
   return isDecided ? ifCommitted(entity) : entity;
 }

@@ -39,4 +39,5 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   padding: 54,
   "lease-request": 55,
   lease: 56,
+  step: 57,
 };

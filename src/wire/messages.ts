@@ -8,6 +8,7 @@ import type { LogPosition, SeenPosition } from "../model/log-position.ts";
 import type { ErrorCode } from "../model/error.ts";
 import type { MemberIdentity, MembershipMessage } from "./membership-messages.ts";
 import type { ReplicationMessage } from "./replication-messages.ts";
+import type { StepMessage } from "./step-messages.ts";
 
 export type Message =
   | HelloMessage
@@ -30,6 +31,7 @@ export type Message =
   | FunctionsMessage
   | MemoryMessage
   | BehindMessage
+  | StepMessage
   | PaddingMessage
   | LeaseRequestMessage
   | LeaseMessage

@@ -1,6 +1,6 @@
 /** Notes as bytes (rule 39 of `replication/README.md`). Journals hold the same bytes, so this is a stored format. */
 import { ByteReader } from "../codec/byte-reader.ts";
-import type { ByteWriter } from "../codec/byte-writer.ts";
+import { ByteWriter } from "../codec/byte-writer.ts";
 import type { EntityName } from "../model/ids.ts";
 import type { Note, NoteChanges } from "./replication-messages.ts";
 
@@ -27,4 +27,16 @@ export function readNoteChanges(from: ByteReader): NoteChanges {
 /** The entity that a note is about. Every note begins with its name. */
 export function subjectOf({ bytes }: Note): EntityName {
   return new ByteReader(bytes).string(bytes.length);
+}
+
+/** Returns a test of whether a note is about an entity. */
+export function isAbout(name: EntityName): (note: Note) => boolean {
+  const to = new ByteWriter();
+  to.string(name);
+  const start = to.take();
+  return ({ bytes }) => {
+    // Names mostly differ at their end.
+    for (let at = start.length - 1; at >= 0; at--) if (bytes[at] !== start[at]) return false;
+    return true;
+  };
 }

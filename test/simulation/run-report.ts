@@ -124,10 +124,11 @@ function mechanismTotals(
     add("outbox deliveries", outbox.deliveredCount);
     add("outbox redeliveries", outbox.redeliveredCount);
     add("timers fired", timers.firedCount);
-    const { woundCount, branches } = node.parts.hooks.transactor as Coordinator;
+    const { woundCount, commitment } = node.parts.hooks.transactor as Coordinator;
     add("transactions wounded", woundCount);
-    add("intents inherited", branches.intents.inheritedCount);
-    add("intents discarded", branches.intents.discardedCount);
+    add("intents inherited", commitment.shares.inheritedCount);
+    add("changes undone behind another", commitment.shares.cutCount);
+    add("intents discarded", commitment.shares.discardedCount);
     add("fork commits merged", counts.forksMerged);
     add("tombstones reaped", counts.reaped);
     add("late commits refused", counts.lateCommits);

@@ -9,9 +9,14 @@ process.on("unhandledRejection", (reason) => {
 });
 
 process.on("message", (request: SeedRequest) => {
-  void runSeed(request).then((outcome) => {
-    process.send?.(outcome);
-  });
+  runSeed(request).then(
+    (outcome) => process.send?.(outcome),
+    (error: unknown) => {
+      // The simulator itself has failed, and its parent would wait in vain.
+      console.error(error);
+      process.exit(1);
+    },
+  );
 });
 
 async function runSeed({ seed, isReadable }: SeedRequest): Promise<SeedOutcome> {

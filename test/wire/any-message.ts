@@ -19,6 +19,7 @@ import type {
   PartitionMessage,
   Standing,
 } from "../../src/wire/replication-messages.ts";
+import { lockReports, validations, type Step } from "../../src/wire/step-messages.ts";
 
 export type MessageOf<T extends MessageType> = Extract<Message, { readonly type: T }>;
 
@@ -285,10 +286,47 @@ function flagsOf({ flags, seen }: Omit<MessageOf<"reply">, "type">): number {
   return seen === undefined ? flags & ~replyFlags.seen : flags | replyFlags.seen;
 }
 
+const anyStep: fc.Arbitrary<Step> = fc.oneof(
+  plain({
+    type: fc.constant("prepare" as const),
+    attempt: text,
+    branch: text,
+    decider: text,
+    decides: flag,
+    validates: fc.constantFrom(...validations),
+    inSession: flag,
+  }),
+  plain({
+    type: fc.constant("prepared" as const),
+    attempt: text,
+    written: listOf(text),
+    holdsReads: flag,
+    seen: listOf(plain({ partition: count, mark: logPosition })),
+  }),
+  plain({
+    type: fc.constant("decide" as const),
+    attempt: text,
+    written: listOf(text),
+    nodes: listOf(name),
+  }),
+  plain({ type: fc.constant("unprepared" as const), attempt: text, problem: text }),
+  plain({
+    type: fc.constantFrom("apply" as const, "abort" as const, "drop" as const),
+    attempt: text,
+  }),
+  plain({ type: fc.constant("applied" as const), keys: listOf(fc.tuple(text, text)) }),
+  plain({
+    type: fc.constant("report" as const),
+    attempt: text,
+    report: fc.constantFrom(...lockReports),
+  }),
+);
+
 const fields: Fields = {
   disk: plain({ state: fc.constantFrom("none", "works", "fails"), lives: listOf(count) }),
   candidacy: plain({ isCandidate: fc.boolean() }),
   behind: plain({ isBehind: fc.boolean() }),
+  step: plain({ step: anyStep }),
   padding: plain({ bytes: fc.uint8Array() }),
   "lease-request": plain({ askedAt: count }),
   lease: plain({ askedAt: count, grants: listOf(plain({ partition: count, term: count })) }),

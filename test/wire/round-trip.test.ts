@@ -236,6 +236,7 @@ test("every message keeps its number", () => {
     candidacy: 51,
     generation: 52,
     behind: 53,
+    step: 57,
     padding: 54,
     "lease-request": 55,
     lease: 56,

@@ -16,7 +16,7 @@ import type { Platform } from "../../platform/platform.ts";
 import { asCell } from "../../state/crdt/dict-node.ts";
 import { versionField } from "../../state/crdt/field-tag.ts";
 import { versionIn } from "../../state/envelope/code-version.ts";
-import type { Entity } from "../../state/entity.ts";
+import { Entity } from "../../state/entity.ts";
 import { hasIntent, intentOf } from "../../state/envelope/ledger.ts";
 import { stateShape } from "../../state/drafts/state-shape.ts";
 import { storedOtherwise } from "../../state/other-kinds.ts";
@@ -61,6 +61,7 @@ export interface Reading {
   readonly platform: Pick<Platform, "clock" | "timers">;
   readonly partitions: Runtime["partitions"];
   readonly cuts: Pick<HeldCuts, "partOf" | "isDecided" | "release">;
+  readonly hooks: Pick<Runtime["hooks"], "transactor">;
   readonly registry: Registry;
   readonly expiryNow: Runtime["expiryNow"];
 }
@@ -135,7 +136,7 @@ async function prepare(
   // A node that lacks a function's definition may hold its documents without having loaded Yjs.
   if (entity.documentsIfAny !== undefined && loadedYjs() === undefined) await loadYjs();
   if (id === undefined || intent === undefined) return false;
-  return cuts.isDecided({ id, root: intent.root, attempt: intent.attempt });
+  return cuts.isDecided({ id, root: intent.decider, attempt: intent.attempt });
 }
 
 interface Source {
@@ -161,14 +162,40 @@ async function present(
   { form, omit }: Pick<ReadOptions, "form" | "omit">,
 ): Promise<Source> {
   await committed(reading, partition);
+  const undecided = await undecidedIn(reading, partition, omit !== undefined);
+  const omitUndecided: typeof omit = (name, kinds) => {
+    const all = new Set([...kinds, ...(undecided.has(name) ? ["transactions"] : [])]);
+    if (all.size > 0) omit!(name, [...all]);
+  };
+  const glance = (name: EntityName) => leader(reading, partition).glance(name);
+  const names = leader(reading, partition).entityNames();
+  const unborn = [...undecided].filter((name) => glance(name) === undefined);
   return {
-    names: leader(reading, partition).entityNames(),
-    glance: (name) => leader(reading, partition).glance(name),
+    names: unborn.length === 0 ? names : new Set([...names, ...unborn]),
+    glance: (name) => glance(name) ?? (undecided.has(name) ? Entity.create(name) : undefined),
     entryOf: (entity) => {
-      if (form === "values") return exported(entity, reading, omit);
+      if (form === "values") return exported(entity, reading, omit && omitUndecided);
       return holdsNothing(entity) ? undefined : imageOf(entity);
     },
   };
+}
+
+/**
+ * Waits for the open transactions of a partition, because they may have been answered. Returns the keys of
+ * those that stay undecided, if the reader can be told of them.
+ */
+async function undecidedIn(
+  { hooks: { transactor } }: Reading,
+  partition: PartitionId,
+  mayOmit: boolean,
+): Promise<ReadonlySet<EntityName>> {
+  try {
+    await transactor?.settle(partition);
+    return new Set();
+  } catch (error) {
+    if (!mayOmit) throw error;
+    return new Set(transactor!.outcomesIn(partition).map(({ name }) => name));
+  }
 }
 
 function frozen(
@@ -204,8 +231,7 @@ function exported(
   services: Pick<Reading, "registry" | "expiryNow">,
   omit: ReadOptions["omit"],
 ): LazyEntry | undefined {
-  const kinds = omit === undefined ? [] : omissionsOf(entity, services);
-  if (kinds.length > 0) omit!(entity.name, kinds);
+  omit?.(entity.name, omissionsOf(entity, services));
   return holdsNothing(entity) ? undefined : entryOf(entity, services);
 }
 

@@ -29,13 +29,15 @@ type Held = readonly [id: string, holder: EntityName, name: string];
 export async function claimsHeldIn(runtime: Runtime, question: Question): Promise<Held[]> {
   const { partitions } = runtime;
   const lost = new Set(question.lost);
-  const found: Held[] = [];
-  for await (const name of walkNames(runtime, ledReplica(runtime, question.partition))) {
-    const entity = ledReplica(runtime, question.partition).glance(name);
+  const found = new Map<string, Held>();
+  const add = (entity: Entity | undefined): void => {
     for (const held of entity === undefined ? [] : claimsOf(runtime, entity))
-      if (lost.has(partitions.partitionOf(claimKeyOf(held[0])))) found.push(held);
-  }
-  return found;
+      if (lost.has(partitions.partitionOf(claimKeyOf(held[0])))) found.set(held.join("\n"), held);
+  };
+  for (const entity of runtime.hooks.transactor?.outcomesIn(question.partition) ?? []) add(entity);
+  for await (const name of walkNames(runtime, ledReplica(runtime, question.partition)))
+    add(ledReplica(runtime, question.partition).glance(name));
+  return [...found.values()];
 }
 
 function claimsOf({ expiryNow }: Runtime, entity: Entity): Held[] {

@@ -2,9 +2,8 @@
 import { sameValue } from "../../codec/same-value.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { Draft } from "../../state/draft.ts";
 import type { OpenChange, OpenChanges } from "../transactions/open-changes.ts";
-import { computeValues, valuesOfDraft, type Computed } from "./indexed-values.ts";
+import { computeValues, type Computed } from "./indexed-values.ts";
 import type { Indexes } from "./indexes.ts";
 import { visibleUntil } from "./partition-index.ts";
 import type { Found } from "./query/answer.ts";
@@ -59,7 +58,6 @@ export class OpenMatches {
     const replica = partitions.replica(change.partition);
     const exists = replica !== undefined && visibleUntil(replica, change.name) > expiryNow();
     const outcome = this.#changes.outcomeOf(change);
-    if (outcome instanceof Draft) return outcome.isDeleted || !exists;
     return exists !== (outcome !== undefined && outcome.stateBytes > 0);
   }
 
@@ -68,10 +66,7 @@ export class OpenMatches {
     if (known !== undefined) return known;
     const registered = this.#runtime.registry.find(functionName);
     const outcome = this.#changes.outcomeOf(change);
-    const outcomes =
-      outcome instanceof Draft
-        ? [valuesOfDraft(outcome, registered), ...(outcome.isDeleted ? [{}] : [])]
-        : [outcome === undefined ? {} : computeValues(outcome, registered)];
+    const outcomes = [outcome === undefined ? {} : computeValues(outcome, registered)];
     this.#outcomes.set(change, outcomes);
     return outcomes;
   }

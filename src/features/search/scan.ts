@@ -7,11 +7,7 @@ import type { SeenPosition } from "../../model/log-position.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest } from "../../runtime/operations.ts";
-import {
-  openChangesFeature,
-  type OpenChange,
-  type OpenChanges,
-} from "../transactions/open-changes.ts";
+import { openChangesFeature, type OpenChanges } from "../transactions/open-changes.ts";
 import type { ReadTag } from "../watch/tracking/read-tags.ts";
 import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import { doubtfulOf } from "./current.ts";
@@ -112,22 +108,11 @@ export class Scanner {
       await this.#run(request, this.#open.affecting(open, query, scanned), tag)
     ).filter(({ partition }) => partitions.includes(partition));
     if (awaited.length === 0 && epoch === changes.epoch) return scanned;
-    await this.#ended(awaited, waitMsOf(request.timeoutMs));
+    await changes.whenOver(awaited, waitMsOf(request.timeoutMs));
     const undecided = new Set(awaited.filter((one) => !one.isOver).map((one) => one.partition));
     const isSure = (one: PartitionId): boolean =>
       !undecided.has(one) && !changes.isNewer(one, epoch);
     return readSure(partitions, isSure, read, undecided.size > 0);
-  }
-
-  /** Resolves when all these changes have ended, or after a time. */
-  #ended(changes: readonly OpenChange[], maxMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#runtime.scheduler.after(maxMs, resolve);
-      void Promise.all(changes.map(({ over }) => over)).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
   }
 
   async #run<T>(

@@ -1,8 +1,8 @@
 /**
  * One run of a transaction, on the node that coordinates it.
  *
- *     calling ─▶ preparing ─▶ prepared ─▶ deciding ─▶ decided
- *        └───────────┴───────────┴───────────┴──▶ aborted
+ *     calling ─▶ concluded ─▶ committing ─▶ decided
+ *        └───────────┴────────────┴──▶ aborted
  *
  * After a conflict, a new attempt takes over the call. A retry that is answered from its call record
  * runs no handler, and goes straight to `decided`.
@@ -10,9 +10,7 @@
 import { stricterAcks, waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import { earlierRunError } from "../../model/earlier-runs.ts";
-import { noop } from "../../model/empty.ts";
 import { isCutShort, type LatticeError } from "../../model/error.ts";
-import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import { leftRunning } from "../../runtime/context/open-work.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
@@ -23,31 +21,28 @@ import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { StateCommit } from "../../state/commit.ts";
-import type { Draft } from "../../state/draft.ts";
 import type { Branch } from "./branch.ts";
 import { Conflicts } from "./conflicts.ts";
 import { earlierRunOf } from "./earlier-runs.ts";
-import { excess, locksLost } from "./failures.ts";
+import { excess, locksLost, unprepared } from "./failures.ts";
 import { takeHomeKeys, type HomeKeys } from "./home-keys.ts";
 import type { Holder } from "./key-locks.ts";
-import { betweenTurns, isStillLed, openLed } from "./led-keys.ts";
+import { betweenTurns, isStillLed } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
 import {
   abandonRequest,
-  abortRequest,
   attemptIdOf,
-  dropRequest,
-  prepareRequest,
+  loadRequest,
   type BranchName,
   type EarlierRun,
   type Report,
-  type Preparation,
-  type Prepared,
   type Ticket,
+  type WantedKey,
 } from "./messages.ts";
 import type { MissedDeadlines } from "./missed-deadlines.ts";
 import { commitAtOnce, fitsOneCommit } from "./one-commit.ts";
 import type { OpenChanges } from "./open-changes.ts";
+import { RootCommit, type Committed } from "./root-commit.ts";
 import { RootKeys } from "./root-keys.ts";
 import type { Services } from "./services.ts";
 import { guardedWritesOf, TurnCalls, type CallingPart } from "./turn-calls.ts";
@@ -55,31 +50,27 @@ import { guardedWritesOf, TurnCalls, type CallingPart } from "./turn-calls.ts";
 export interface Coordination extends Services {
   /** The attempts that may still commit, by id. */
   readonly running: TransientMap<string, Attempt>;
-  /** For each key of a root that is preparing, the functions that resume the queries which wait for it. */
-  readonly sealed: TransientMap<EntityName, (() => void)[]>;
   readonly changes: OpenChanges;
   readonly missedDeadlines: MissedDeadlines;
   /** How many attempts have given way to an older one. */
   woundCount: number;
 }
 
-const abortTimeoutMs = 1_000;
 /** How long a root waits for a lock if its callers hold keys, and so could be in a deadlock that no wound ends. */
 const nestedWaitMsMax = 500;
 
-type Phase = "calling" | "preparing" | "prepared" | "deciding" | "decided" | "aborted";
+type Phase = "calling" | "concluded" | "committing" | "decided" | "aborted";
 
 /** The order of a root's steps. Nothing follows its decision or its abort. */
 const nextPhases: Readonly<Record<Phase, readonly Phase[]>> = {
-  calling: ["preparing", "decided", "aborted"],
-  preparing: ["prepared", "aborted"],
-  prepared: ["deciding", "decided", "aborted"],
-  deciding: ["decided", "aborted"],
+  calling: ["concluded", "decided", "aborted"],
+  concluded: ["committing", "decided", "aborted"],
+  committing: ["decided", "aborted"],
   decided: [],
   aborted: [],
 };
 
-export class Attempt implements RootPart, CallingPart, Holder {
+export class Attempt implements RootPart, CallingPart, Holder, Committed {
   readonly isRoot = true;
   readonly callsPath = "";
   readonly isOfPage = false;
@@ -91,8 +82,6 @@ export class Attempt implements RootPart, CallingPart, Holder {
   /** The deadline of the call. Until the decision, the turn has an earlier one. */
   readonly #deadlineAt: number;
   #phase: Phase = "calling";
-  /** The keys whose queries wait for the decision. */
-  readonly #sealed: EntityName[] = [];
   #own: RootKeys | undefined = undefined;
   /** The keys that an earlier attempt has used with `ctx.transact`, which cannot wait for a lock. */
   #lockedFirst: readonly EntityAddress[] = [];
@@ -102,12 +91,12 @@ export class Attempt implements RootPart, CallingPart, Holder {
   #isPolled = false;
   #earlierRun: EarlierRun | undefined = undefined;
   #conflicts: Conflicts | undefined = undefined;
-  /** The keys that have stored an intent. */
-  #written: readonly EntityName[] = [];
   /** The only branch and its keys, if they commit together with the root. */
   #together: { readonly branch: Branch; readonly keys: readonly LockedKey[] } | undefined =
     undefined;
   #home: HomeKeys | undefined = undefined;
+  /** Is present if the transaction cannot commit at once. */
+  #rootCommit: RootCommit | undefined = undefined;
 
   constructor(host: Coordination, turn: Turn, ticket: Ticket, deadlineAt: number) {
     this.#host = host;
@@ -230,14 +219,16 @@ export class Attempt implements RootPart, CallingPart, Holder {
 
   conclude(isSuccess: boolean): Promise<void> | undefined {
     const { calls } = this;
-    const { abandoned, searched } = calls.reach;
+    const { abandoned, searched, branches } = calls.reach;
     const reason = this.#reasonToGiveUp(isSuccess);
     if (reason !== undefined) calls.doomForGood(reason);
     const commits = isSuccess && reason === undefined && !this.#turn.operation.isQuery;
-    const isReady = !commits || abandoned.length + searched.length === 0;
-    return isReady
-      ? this.#beginToPrepare(commits)
-      : this.#settleCalls().then(() => this.#beginToPrepare(calls.failure === undefined));
+    const mustSettle = commits && abandoned.length + searched.length > 0;
+    const mustCount = isSuccess && branches.length > 1 && excessOf(branches) !== undefined;
+    if (!mustSettle && !mustCount) return this.#endCalls(commits);
+    return this.#settleCalls(commits, mustCount).then(() =>
+      this.#endCalls(commits && calls.failure === undefined),
+    );
   }
 
   /** Returns an error if no further run should follow this one. */
@@ -247,44 +238,49 @@ export class Attempt implements RootPart, CallingPart, Holder {
     return !isSuccess && hasTimedOutCall ? this.missedDeadline() : undefined;
   }
 
-  /** Takes the guards that the attempt's changes need, and has all branches undo its abandoned calls (rules T10, T12). */
-  async #settleCalls(): Promise<void> {
+  /**
+   * Takes the guards that the attempt's changes need, has all branches undo its abandoned calls (rules T10,
+   * T12), and checks its limits. The answers of its calls may have overstated what it still holds.
+   */
+  async #settleCalls(commits: boolean, mustCount: boolean): Promise<void> {
     const { requests, platform } = this.#host.runtime;
     const { calls } = this;
     const { abandoned, branches } = calls.reach;
-    const turn = this.#turn;
+    const { id } = this.ticket;
+    const bounds = () => ({ timeoutMs: this.#turn.deadlineAt - platform.clock.now() });
     try {
-      await calls.lockGuardsOfChanges();
-      if (abandoned.length === 0) return;
-      const timeoutMs = turn.deadlineAt - platform.clock.now();
-      const input = [this.ticket.id, abandoned] as const;
-      const areUndone = await Promise.all(
-        branches.map(([node]) => requests.ask(node, abandonRequest, input, { timeoutMs })),
+      if (commits) await calls.lockGuardsOfChanges();
+      if (commits && abandoned.length > 0) {
+        const areUndone = await Promise.all(
+          branches.map(([node]) => requests.ask(node, abandonRequest, [id, abandoned], bounds())),
+        );
+        if (areUndone.includes(false)) throw locksLost();
+      }
+      if (!mustCount) return;
+      const loads = await Promise.all(
+        branches.map(([node]) => requests.ask(node, loadRequest, id, bounds())),
       );
-      if (areUndone.includes(false)) calls.doom(locksLost());
+      calls.doom(excessOf(loads.filter((load) => load !== null)));
     } catch (error) {
       calls.doom(error);
     }
   }
 
-  #beginToPrepare(commits: boolean): Promise<void> | undefined {
-    if (this.#turn.isRevoked) return undefined;
+  #endCalls(commits: boolean): Promise<void> | undefined {
+    const turn = this.#turn;
+    if (turn.isRevoked) return undefined;
     // The turn is about to be aborted, and must not fail on its own first.
-    if (this.#isGivingWay) return new Promise((resolve) => this.#turn.onRevoke(() => resolve()));
-    this.#enter("preparing");
-    const preparing = this.#prepareIfNeeded(commits);
-    if (preparing !== undefined) return this.#awaitPrepared(preparing);
-    this.#enter("prepared");
-    return undefined;
-  }
-
-  async #awaitPrepared(preparing: Promise<void>): Promise<void> {
-    try {
-      await preparing;
-    } catch (error) {
-      throw this.#turn.letPass(error);
+    if (this.#isGivingWay) return new Promise((resolve) => turn.onRevoke(() => resolve()));
+    this.#enter("concluded");
+    const { failure, reach } = this.calls;
+    if (commits) {
+      this.#plan();
+      return turn.isStateless ? this.#rootCommit?.prepareFirst() : undefined;
     }
-    if (this.#phase !== "aborted") this.#enter("prepared");
+    if (reach.branches.length === 0 || (failure !== undefined && isCutShort(failure)))
+      return undefined;
+    // A refusal rests on what was read, like a result.
+    return this.#validate();
   }
 
   #enter(next: Phase): void {
@@ -293,19 +289,37 @@ export class Attempt implements RootPart, CallingPart, Holder {
     this.#phase = next;
   }
 
-  #prepareIfNeeded(commits: boolean): Promise<void> | undefined {
-    const { failure } = this.calls;
+  /** Chooses how the transaction commits: at once, by the root's decision, or by that of a more wanted key. */
+  #plan(): void {
+    const turn = this.#turn;
     const { branches } = this.calls.reach;
-    if (commits && this.#own !== undefined) this.#detach(this.#own);
-    if (branches.length === 0 || (failure !== undefined && isCutShort(failure))) return undefined;
-    // A refusal rests on what was read, like a result.
-    if (!commits) return this.#validate();
+    if (this.#own !== undefined) this.#detach(this.#own);
     const local = this.#localBranch();
-    if (local === undefined) return this.#prepare();
-    if (this.#findsOneCommit(local)) return undefined;
-    this.#home = takeHomeKeys(local, this.#turn.request.address.partition);
-    this.#forgetIfDropped(local);
-    return this.#prepare();
+    const own = this.#own?.keys ?? [];
+    const isInLine = this.#hasLine(turn.request) || own.some(this.#hasLine);
+    if (!isInLine && (branches.length === 0 || (local && this.#findsOneCommit(local)))) return;
+    const decider = this.#moreWantedKey();
+    if (local !== undefined && decider === undefined) {
+      this.#home = takeHomeKeys(local, turn.request.address.partition);
+      this.#forgetIfDropped(local);
+    }
+    const keys = this.#home === undefined ? own : [...own, ...this.#home.keys];
+    this.#rootCommit = new RootCommit(this.#host, turn, this, keys, decider);
+  }
+
+  readonly #hasLine = ({ address }: { readonly address: EntityAddress }): boolean =>
+    this.#host.places.find(address.name) !== undefined;
+
+  /** Returns a changed key in another partition for which more calls wait than for the root (rule T14). */
+  #moreWantedKey(): WantedKey | undefined {
+    const { wanted } = this.calls.reach;
+    const { isStateless, request, name } = this.#turn;
+    // The record of a session's call must name the position of the decision.
+    if (wanted === undefined || isStateless || this.#own || request.metadata.inSession)
+      return undefined;
+    const { turns, partitions } = this.#host.runtime;
+    const isHome = partitions.partitionOf(wanted[0]) === request.address.partition;
+    return !isHome && wanted[2] > (turns.queues.get(name)?.rivalCount ?? 0) ? wanted : undefined;
   }
 
   #detach(own: RootKeys): void {
@@ -333,97 +347,55 @@ export class Attempt implements RootPart, CallingPart, Holder {
   #findsOneCommit(branch: Branch): boolean {
     if (this.calls.reach.branches.length > 1) return false;
     const keys = [...branch.keys.values()];
-    if (fitsOneCommit(this.#host.runtime, this.#turn, keys)) this.#together = { branch, keys };
+    if (fitsOneCommit(this.#host.runtime, this.#turn, keys) && !keys.some(this.#hasLine))
+      this.#together = { branch, keys };
     return this.#together !== undefined;
   }
 
-  /** Stores all intents, and only then validates the reads. A lone branch does both in one trip. */
-  async #prepare(): Promise<void> {
-    const { branches, changed } = this.calls.reach;
-    this.#seal();
-    const isOneTrip = branches.length === 1 || changed.length === 0;
-    const answers = await this.#askAll(branches, true, isOneTrip ? this.#safetyOfReads : "no");
-    this.#written = answers.flatMap(({ written }) => written);
-    const reading = branches.filter((_, at) => answers[at]!.keyCount > answers[at]!.written.length);
-    if (!isOneTrip && reading.length > 0) await this.#askAll(reading, false, this.#safetyOfReads);
-  }
-
-  /** What was read must be on disk if the answer promises that the changes are. */
-  get #safetyOfReads(): Preparation["validates"] {
-    return this.isRetriedSafely || waitsForDisks(this.#turn.acks) ? "on disk" : "in memory";
+  /** Has all branches confirm what was read, and release it. */
+  #validate(): Promise<void> {
+    const { commitment } = this.#host;
+    const turn = this.#turn;
+    const { branches } = this.calls.reach;
+    const plan = {
+      attempt: this.ticket.id,
+      branches,
+      decider: "",
+      deciderNode: "",
+      isOneTrip: true,
+      validation: waitsForDisks(turn.acks) ? "on disk" : "in memory",
+      inSession: turn.request.metadata.inSession,
+    } as const;
+    return new Promise((resolve, reject) => {
+      const round = commitment.roundOf(plan, {
+        prepared: ({ seen }) => {
+          turn.noteSeen(seen);
+          // No branch is left that would need to hear of the end.
+          branches.length = 0;
+          resolve();
+        },
+        unprepared: (problem) => reject(turn.letPass(unprepared(problem))),
+      });
+      turn.onRevoke(() => commitment.endRound(round));
+      round.begin();
+    });
   }
 
   get isRetriedSafely(): boolean {
-    return this.calls.isWrapped || this.#written.length > 0;
+    return this.calls.isWrapped;
   }
 
-  /** Makes queries and searches wait for the keys that commit with the root, before any read lock ends (rules T3, T9). */
-  #seal(): void {
-    const { runtime, changes } = this.#host;
+  checkCommit(): OwnAcks {
+    const { runtime, places } = this.#host;
     const turn = this.#turn;
-    for (const key of this.#home?.keys ?? []) {
-      if (key.commits.length === 0) continue;
-      this.#holdQueries(key.address.name);
-      changes.drafted(key.withCommits(openLed(runtime, key.address)).entity);
-    }
-    if (turn.isStateless) return;
-    this.#holdQueries(this.ticket.root);
-    for (const { address } of this.#own?.keys ?? []) this.#holdQueries(address.name);
-    for (const { draft } of [turn, ...(turn.joined ?? [])]) changes.drafted(draft!);
-  }
-
-  #holdQueries(name: EntityName): void {
-    const { sealed } = this.#host;
-    assert(sealed.get(name) === undefined, "T3: one root at a time prepares a key");
-    sealed.set(name, []);
-    this.#sealed.push(name);
-  }
-
-  async #validate(): Promise<void> {
-    const isOnDisk = waitsForDisks(this.#turn.acks);
-    await this.#askAll(this.calls.reach.branches, false, isOnDisk ? "on disk" : "in memory");
-    // No branch is left that would need to hear of the end.
-    this.calls.reach.branches.length = 0;
-  }
-
-  async #askAll(
-    branches: readonly BranchName[],
-    stores: boolean,
-    validates: Preparation["validates"],
-  ): Promise<Prepared[]> {
-    const { requests, platform } = this.#host.runtime;
-    const { inSession } = this.#turn.request.metadata;
-    const timeoutMs = this.#turn.deadlineAt - platform.clock.now();
-    const answers = await Promise.all(
-      branches.map(([node, branch]) => {
-        const preparation = { attempt: this.ticket.id, branch, stores, validates, inSession };
-        return requests.ask(node, prepareRequest, preparation, { timeoutMs });
-      }),
-    );
-    let [keyCount, bytes] = [this.#home?.keyCount ?? 0, this.#home?.bytes ?? 0];
-    for (const answer of answers) {
-      this.#turn.noteSeen(answer.seen);
-      keyCount += answer.keyCount - answer.pageKeyCount;
-      bytes += answer.bytes;
-    }
-    const error = excess(keyCount, bytes);
-    if (error !== undefined) throw error;
-    return answers;
-  }
-
-  decide(draft: Draft): OwnAcks {
-    const { runtime } = this.#host;
-    const turn = this.#turn;
-    const { address } = turn.request;
-    this.#enter("deciding");
-    assert(isStillLed(runtime, address, turn.leadership!), "T5: a root decides in its first term");
     if (this.calls.failure !== undefined) throw this.calls.failure;
-    for (const key of this.#own?.keys ?? []) key.check(openLed(runtime, key.address));
-    if (this.#written.length > 0) draft.envelope.writeLedger(this.ticket.id, this.#written);
-    turn.deadlineAt = this.#deadlineAt;
-    // One commit is atomic by itself, however few copies it has.
+    if (this.#phase === "aborted") throw locksLost();
+    this.#enter("committing");
+    const isLed = isStillLed(runtime, turn.request.address, turn.leadership!);
+    assert(isLed, "T5: a root decides in its first term");
     const acks = this.isRetriedSafely ? "kept" : turn.acks;
-    for (const key of this.#calledKeys) key.check(openLed(runtime, key.address));
+    if (turn.isStateless && this.#rootCommit !== undefined) this.#rootCommit.checkPrepared();
+    else for (const key of this.#lockedKeys) key.check(places.open(key.address));
     if (this.#home !== undefined) return stricterAcks(acks, this.#home.acks);
     if (this.#together === undefined) return acks;
     const { branch, keys } = this.#together;
@@ -431,78 +403,79 @@ export class Attempt implements RootPart, CallingPart, Holder {
     return stricterAcks(acks, branch.acks);
   }
 
-  /** The called keys that commit with the root, and so have no intent. */
-  get #calledKeys(): readonly LockedKey[] {
-    return (this.#together ?? this.#home)?.keys ?? [];
+  /** The keys that commit with the root, or are confirmed by its position. */
+  get #lockedKeys(): readonly LockedKey[] {
+    return [...(this.#own?.keys ?? []), ...((this.#together ?? this.#home)?.keys ?? [])];
   }
 
   commit(own: readonly StateCommit[], acks: OwnAcks): boolean {
     const { runtime, changes } = this.#host;
     const turn = this.#turn;
     const writesNothing = turn.answer!.fromDedupe || turn.operation.isQuery;
-    assert(this.#phase === "deciding" || writesNothing, "T5: a root commits only its decision");
+    assert(this.#phase === "committing" || writesNothing, "T5: a root commits only at its end");
+    if (this.#rootCommit !== undefined) {
+      this.#rootCommit.commit(own, acks);
+      return true;
+    }
     if (!turn.isStateless) changes.committing(own);
-    const keys = this.#calledKeys;
+    const keys = this.#together?.keys ?? [];
     for (const key of keys) changes.committing(key.commits);
-    this.#close("decided");
+    turn.deadlineAt = this.#deadlineAt;
+    this.close("decided");
     const hasCommitted = commitAtOnce(runtime, turn, keys, { own, acks });
     this.#together?.branch.drop();
     return hasCommitted;
   }
 
-  confirmed(confirmation: Confirmation, answer: (confirmation: Confirmation) => void): void {
-    if (confirmation.type !== "ok" || this.#phase !== "decided") return answer(confirmation);
-    if (this.#turn.answer!.fromDedupe || this.#written.length > 0)
-      this.#deliver(confirmation, answer);
-    else answer(confirmation);
-    for (const key of this.#calledKeys) key.runAfterCommit();
+  confirmed({ type }: Confirmation): void {
+    if (type === "ok" && this.#phase === "decided")
+      for (const key of this.#together?.keys ?? []) key.runAfterCommit();
   }
 
-  /** Has the intents applied, and then answers. */
-  #deliver(
-    confirmation: Confirmation & { type: "ok" },
-    answer: (confirmation: Confirmation) => void,
-  ): void {
-    const { decisions } = this.#host;
-    const { address } = this.#turn.request;
-    const isRetry = this.#turn.answer!.fromDedupe;
-    assert(!confirmation.degraded, "T6: a decision is applied only once a majority holds it");
-    const delivery = isRetry
-      ? decisions.deliverAll(address)
-      : decisions.deliver(address, this.ticket.id, this.#written);
-    delivery.then(
-      () => answer(confirmation),
-      () => answer({ type: "indeterminate" }),
-    );
+  expireCommit(): "undone" | "later" | "unknown" {
+    if (this.#rootCommit?.giveUp() === true) return "undone";
+    if (this.#phase !== "decided" || this.#turn.deadlineAt >= this.#deadlineAt) return "unknown";
+    this.#turn.deadlineAt = this.#deadlineAt;
+    return "later";
   }
 
   ended(): void {
+    const rootCommit = this.#rootCommit;
+    if (this.#phase === "decided" || this.#phase === "aborted") return;
+    if (rootCommit?.isUnderWay === true) {
+      // Others may have built on the commits, so a caller that leaves does not undo them.
+      const { scheduler, platform } = this.#host.runtime;
+      scheduler.after(this.#turn.deadlineAt - platform.clock.now(), () => rootCommit.giveUp());
+    } else if (rootCommit?.giveUp() !== true) this.close("aborted");
+  }
+
+  close(outcome: "decided" | "aborted"): void {
+    const { running, commitment, runtime } = this.#host;
     const { failure, reach } = this.calls;
-    const isDecided = this.#phase === "decided";
-    if (!isDecided) this.#close("aborted");
+    const isDecided = outcome === "decided";
+    const attempt = this.ticket.id;
+    this.#enter(outcome);
+    running.delete(attempt);
+    this.#own?.release();
+    for (const key of this.#home?.keys ?? []) key.release();
     // A call that has failed may not have named its branches.
     const knowsAll = reach.abandoned.length === 0 && (isDecided || failure === undefined);
     if (isDecided && knowsAll) return;
-    const { requests, self } = this.#host.runtime;
-    const nodes = knowsAll ? reach.branches.map(([node]) => node) : [self, ...requests.peers];
-    const request = isDecided ? dropRequest : abortRequest;
-    for (const node of nodes)
-      requests.ask(node, request, this.ticket.id, { timeoutMs: abortTimeoutMs }).catch(noop);
+    const { requests, self } = runtime;
+    const others = knowsAll ? reach.branches.map(([node]) => node) : requests.peers;
+    const step = { type: isDecided ? "drop" : "abort", attempt } as const;
+    for (const node of new Set([self, ...others])) commitment.queue.send(node, step);
   }
+}
 
-  #close(phase: "decided" | "aborted"): void {
-    const { running, sealed, changes } = this.#host;
-    this.#enter(phase);
-    running.delete(this.ticket.id);
-    for (const name of this.#sealed) {
-      const queries = sealed.get(name)!;
-      sealed.delete(name);
-      changes.dropDraft(name);
-      for (const resume of queries) resume();
-    }
-    this.#own?.release();
-    for (const key of this.#home?.keys ?? []) key.release();
+/** The error for an attempt whose branches together are above a limit, if they are. */
+function excessOf(branches: readonly BranchName[]): LatticeError | undefined {
+  let [keyCount, bytes] = [0, 0];
+  for (const branch of branches) {
+    keyCount += branch[2] ?? 0;
+    bytes += branch[3] ?? 0;
   }
+  return excess(keyCount, bytes);
 }
 
 /**

@@ -1,29 +1,22 @@
 /** All that one attempt holds on one node. Until it is prepared, the node may drop it at any time. */
-import { disksFailText } from "../../runtime/turns/turn-failures.ts";
-import { LatticeError } from "../../model/error.ts";
-import { stricterAcks, waitsForDisks, type OwnAcks } from "../../model/acks.ts";
+import type { Commitment } from "../../commitment/commitment.ts";
+import { stricterAcks, type OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { StateCommit } from "../../state/commit.ts";
+import type { LockReport } from "../../wire/step-messages.ts";
 import { isBelowAny } from "./call-paths.ts";
-import { locksLost } from "./failures.ts";
-import type { Intents } from "./intents.ts";
-import { betweenTurns, confirmedStep, openLed } from "./led-keys.ts";
+import { betweenTurns, openLed } from "./led-keys.ts";
 import { LockedKey, type LockHost, type LockOwner } from "./locked-key.ts";
-import {
-  reportRequest,
-  type BranchName,
-  type Report,
-  type Preparation,
-  type Prepared,
-  type Ticket,
-} from "./messages.ts";
+import { reportRequest, type BranchName, type Report, type Ticket } from "./messages.ts";
+import type { Places } from "./places.ts";
 
 export interface BranchHost extends LockHost {
-  readonly intents: Intents;
+  readonly commitment: Commitment;
+  readonly places: Places;
   forget(branch: Branch): void;
 }
 
@@ -33,7 +26,7 @@ const coordinatorTimeoutMs = 5_000;
 export class Branch implements LockOwner {
   readonly rank: Ticket;
   readonly name: BranchName;
-  /** The locked keys, except those that have an intent. */
+  /** The locked keys, except those that have passed their changes to a line. */
   readonly keys = new Map<EntityName, LockedKey>();
   /** The locked keys that only pages have read. They have a limit of their own. */
   readonly pageKeys = new Set<LockedKey>();
@@ -68,14 +61,24 @@ export class Branch implements LockOwner {
     return this.calls.size > 0;
   }
 
+  /** Whether all abandoned calls are undone, so that the branch may prepare. */
+  get isWhole(): boolean {
+    return this.#isUndone === true;
+  }
+
+  /** The branch's name, with what counts towards the limits of a transaction. */
+  get load(): BranchName {
+    return [this.name[0], this.name[1], this.keys.size - this.pageKeys.size, this.bytes];
+  }
+
   /** @throws LatticeError that is worth a retry, if this node does not lead the key */
   keyAt(address: EntityAddress): LockedKey {
     const known = this.keys.get(address.name);
     if (known !== undefined) return known;
-    const { runtime, intents } = this.#host;
-    const open = openLed(runtime, address);
-    intents.find(address, open);
-    const key = new LockedKey(this.#host, address, open.leadership, this);
+    const { runtime, commitment } = this.#host;
+    const { entity, leadership } = openLed(runtime, address);
+    if (entity.ledgerIfAny !== undefined) commitment.inheritLedger(address, leadership, entity);
+    const key = new LockedKey(this.#host, address, leadership, this);
     this.keys.set(address.name, key);
     return key;
   }
@@ -88,16 +91,22 @@ export class Branch implements LockOwner {
   wound(): void {
     if (this.#isWounded) return;
     this.#isWounded = true;
-    void this.report("wounded");
+    this.#tell("wounded");
   }
 
   setWaiting(what: object, isWaiting: boolean): void {
     if (isWaiting) {
       const isFirst = (this.#waiting ??= new Set()).size === 0;
       this.#waiting.add(what);
-      if (isFirst) void this.report("waits");
+      if (isFirst) this.#tell("waits");
     } else if (this.#waiting?.delete(what) === true && this.#waiting.size === 0)
-      void this.report("goes on");
+      this.#tell("goes on");
+  }
+
+  /** Tells the coordinator of a conflict. One on this node hears at once, before any other lock is granted. */
+  #tell(report: LockReport): void {
+    const { coordinator, id: attempt } = this.rank;
+    this.#host.commitment.report(coordinator, attempt, report);
   }
 
   /** Tells the coordinator something, and drops the branch unless its attempt goes on. */
@@ -152,7 +161,7 @@ export class Branch implements LockOwner {
     for (const key of [...this.keys.values()]) if (key.forget(below)) this.letGo(key);
     if (this.#isWounded && this.keys.size === 0) {
       this.#isWounded = false;
-      void this.report("spared");
+      this.#tell("spared");
     }
   }
 
@@ -163,57 +172,7 @@ export class Branch implements LockOwner {
     key.release();
   }
 
-  async prepare({ stores, validates, inSession }: Preparation): Promise<Prepared> {
-    if (this.#isUndone !== true) throw locksLost();
-    const keys = [...this.keys.values()];
-    const written = stores ? keys.filter((key) => key.isWritten) : [];
-    if (written.length > 0) await Promise.all(written.map((key) => this.#store(key)));
-    const isStored = written.every(({ owner }) => owner === undefined);
-    assert(isStored, "T4: read locks end only after the intents are safe");
-    const seen = inSession ? positionsOf(this.#host.runtime, keys) : [];
-    // An intent on disk must not outlast what its transaction has read.
-    const isOnDisk = validates === "on disk" || written.length > 0 || waitsForDisks(this.acks);
-    if (validates !== "no" && keys.length > written.length) await this.#validate(isOnDisk);
-    else if (keys.length === 0) betweenTurns(this.#host.runtime, () => this.drop());
-    const names = written.map(({ address }) => address.name);
-    const pageKeyCount = this.pageKeys.size;
-    return { written: names, keyCount: keys.length, pageKeyCount, bytes: this.bytes, seen };
-  }
-
-  #store(key: LockedKey): Promise<void> {
-    const { runtime, intents } = this.#host;
-    return confirmedStep(runtime, key.address, (open, waiter) => {
-      if (this.isDropped) throw locksLost();
-      key.check(open);
-      // An intent that cannot be kept would only block its key.
-      if (open.disksFail === true)
-        throw new LatticeError("unavailable", `${key.address.name}: ${disksFailText}`);
-      this.keys.delete(key.address.name);
-      if (this.keys.size === 0) this.drop();
-      intents.store(key, this.rank, open, waiter);
-    });
-  }
-
-  /** Has a majority confirm the term of each lock, and with it the state that was read under it. */
-  async #validate(isOnDisk: boolean): Promise<void> {
-    const { runtime } = this.#host;
-    const { store } = runtime;
-    if (this.isDropped) throw locksLost();
-    const keys = [...this.keys.values()];
-    const byTerm = new Map(keys.map((key) => [key.leadership, key.address]));
-    const unkept = isOnDisk ? keys.filter(({ address }) => !store.isKept!(address)) : [];
-    const awaitsDisks = new Set(unkept.map(({ leadership }) => leadership));
-    const confirmations = [...byTerm].map(([leadership, address]) =>
-      confirmedStep(runtime, address, (open, waiter) => {
-        if (open.leadership !== leadership) throw locksLost();
-        store.confirmTerm(address, awaitsDisks.has(leadership) ? "kept" : "majority", waiter);
-      }),
-    );
-    betweenTurns(runtime, () => this.drop());
-    await Promise.all(confirmations);
-  }
-
-  /** Releases the locks, and fails the calls that are left. Intents stay. */
+  /** Releases the locks, and fails the calls that are left. Its places stay. */
   drop(): void {
     if (this.isDropped) return;
     this.isDropped = true;

@@ -1,12 +1,15 @@
 /** The branches on this node, by attempt. */
+import type { Commitment } from "../../commitment/commitment.ts";
+import type { NodeId } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { PrepareStep } from "../../wire/step-messages.ts";
 import { Branch, type BranchHost } from "./branch.ts";
-import { locksLost } from "./failures.ts";
-import type { Intents } from "./intents.ts";
 import type { KeyLocks } from "./key-locks.ts";
 import { betweenTurns, isStillLed } from "./led-keys.ts";
-import type { Preparation, Prepared, Ticket } from "./messages.ts";
+import type { Ticket } from "./messages.ts";
+import type { Places } from "./places.ts";
+import { Preparation } from "./preparation.ts";
 
 /** A branch asks its coordinator after this many sweeps, and again, whether it is still needed. */
 const sweepsPerPoll = 5;
@@ -14,15 +17,20 @@ const sweepsPerPoll = 5;
 export class Branches implements BranchHost {
   readonly runtime: Runtime;
   readonly locks: KeyLocks;
-  readonly intents: Intents;
+  readonly commitment: Commitment;
+  readonly places: Places;
   readonly #all = new TransientMap<string, Branch>();
   readonly #sweepSoon: () => void;
   #madeCount = 0;
 
-  constructor(runtime: Runtime, locks: KeyLocks, intents: Intents, sweepSoon: () => void) {
+  constructor(
+    { runtime, locks, commitment, places }: Omit<BranchHost, "forget">,
+    sweepSoon: () => void,
+  ) {
     this.runtime = runtime;
     this.locks = locks;
-    this.intents = intents;
+    this.commitment = commitment;
+    this.places = places;
     this.#sweepSoon = sweepSoon;
   }
 
@@ -46,9 +54,15 @@ export class Branches implements BranchHost {
     return branch?.name[1] === id ? branch : undefined;
   }
 
-  prepare(preparation: Preparation): Promise<Prepared> {
-    const branch = this.find(preparation.attempt, preparation.branch);
-    return branch?.prepare(preparation) ?? Promise.reject(locksLost());
+  get(attempt: string): Branch | undefined {
+    return this.#all.get(attempt);
+  }
+
+  prepare(coordinator: NodeId, step: PrepareStep): void {
+    const { attempt } = step;
+    const branch = this.find(attempt, step.branch);
+    if (branch !== undefined) new Preparation(this, branch, coordinator, step).start();
+    else this.commitment.queue.send(coordinator, { type: "unprepared", attempt, problem: "" });
   }
 
   /** Does something to an attempt's branch between turns. Resolves with false if there is no branch. */
@@ -59,17 +73,6 @@ export class Branches implements BranchHost {
         resolve(branch !== undefined && step(branch));
       }),
     );
-  }
-
-  drop(attempt: string): void {
-    betweenTurns(this.runtime, () => this.#all.get(attempt)?.drop());
-  }
-
-  abort(attempt: string): void {
-    betweenTurns(this.runtime, () => {
-      this.#all.get(attempt)?.drop();
-      this.intents.abort(attempt);
-    });
   }
 
   forget({ rank }: Branch): void {

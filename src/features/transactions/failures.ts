@@ -15,6 +15,13 @@ export function locksLost(): LatticeError {
   return withoutStack(() => new LatticeError("unavailable", `${why}; ${nothing}, try again`));
 }
 
+/** @param problem what a branch has said of its failure to prepare, or "" if it has lost a lock */
+export function unprepared(problem: string): LatticeError {
+  return problem === ""
+    ? locksLost()
+    : withoutStack(() => new LatticeError("unavailable", problem));
+}
+
 export function usedBothWays(name: EntityName): LatticeError {
   const what = `this transaction uses ${name} both with ctx.transact and with ctx.get`;
   return new LatticeError("invalid_argument", `${what}; ${nothing}: choose one of them`);

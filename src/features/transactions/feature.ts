@@ -7,23 +7,25 @@ import { keyOperation } from "./led-keys.ts";
 import * as messages from "./messages.ts";
 import { hasOutage } from "./outages.ts";
 import { serveRemoteCalls } from "./remote-call.ts";
-import { Sweeper } from "./sweeper.ts";
 import { transactMember } from "./transact.ts";
 
 export const transactionsFeature: Feature = (runtime) => {
-  const sweeper = new Sweeper(runtime);
-  const { branches, intents, decisions } = sweeper;
-  const coordinator = new Coordinator(runtime, branches, decisions);
+  const coordinator = new Coordinator(runtime);
+  const { branches, commitment, sweeper, places } = coordinator;
   return {
     transactor: coordinator,
     context: { transact: transactMember(runtime, coordinator.joinedKeys) },
     operations: {
       [messages.callOperation]: serveRemoteCalls(coordinator),
-      [messages.applyOperation]: keyOperation(runtime, (key, id) => intents.end(key, id, "apply")),
+      [messages.applyOperation]: keyOperation(runtime, (key, id) => coordinator.apply(key, id)),
       [messages.outcomeOperation]: keyOperation(runtime, (key, id) =>
-        coordinator.isAborted(key, id),
+        coordinator.verdictOn(key, id),
       ),
-      ...answering(messages.prepareRequest, ({ input }) => branches.prepare(input)),
+      ...answering(messages.stepRequest, ({ input: [from, step] }) => {
+        commitment.receive(from, step);
+        return null;
+      }),
+      ...answering(messages.loadRequest, ({ input }) => branches.get(input)?.load ?? null),
       ...answering(messages.undoRequest, ({ input: [id, paths] }) =>
         branches.change(id, (branch) => branch.undo(paths)),
       ),
@@ -33,30 +35,30 @@ export const transactionsFeature: Feature = (runtime) => {
       ...answering(messages.releaseRequest, ({ input: [id, paths] }) =>
         branches.change(id, (branch) => branch.sleep(paths)),
       ),
-      ...answering(messages.dropRequest, ({ input }) => {
-        branches.drop(input);
-        return null;
-      }),
-      ...answering(messages.abortRequest, ({ input }) => {
-        branches.abort(input);
-        return null;
-      }),
       ...answering(
         messages.reportRequest,
         ({ input: [id, report] }) => coordinator.running.get(id)?.hear(report) ?? false,
       ),
     },
     // An intent is applied to the state on which it was made, where that can be helped.
-    holdsMerge: hasIntent,
+    holdsMerge: (entity) =>
+      hasIntent(entity) || places.find(entity.name)?.places[0]?.share.isStored === true,
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;
       sweeper.committed(entity);
       coordinator.changes.committed(partition, entity);
     },
-    onPartition: () => sweeper.partitionChanged(),
+    onPartition: (partition, leads) => sweeper.partitionChanged(partition, leads),
+    onNode: (event) => {
+      if (event.type === "unlinked") commitment.lost(event.node);
+    },
     // Intents and decisions move with their partitions, so a leaving node need not wait for them.
     pendingWork: (goal) =>
-      (goal === "leave" ? branches.count === 0 : sweeper.isIdle)
+      (
+        goal === "leave"
+          ? branches.count === 0 && commitment.shares.all.every(({ isStored }) => isStored)
+          : sweeper.isIdle
+      )
         ? undefined
         : "finishes transactions",
     status: () => {

@@ -1,6 +1,6 @@
 /**
- * The called keys in the root's partition, when other keys need intents. They stay locked until the
- * root decides, and commit in the position of its decision, which also confirms what they have read.
+ * The called keys in the root's partition, when the root decides. They commit in the position of its
+ * decision, which also confirms what they have read.
  */
 import type { OwnAcks } from "../../model/acks.ts";
 import type { PartitionId } from "../../model/ids.ts";
@@ -11,9 +11,6 @@ export interface HomeKeys {
   readonly keys: readonly LockedKey[];
   /** The strictest `acks` of their branch. */
   readonly acks: OwnAcks;
-  /** The keys and bytes that count toward the transaction's limits, and that no branch will report. */
-  readonly keyCount: number;
-  readonly bytes: number;
 }
 
 /**
@@ -23,11 +20,10 @@ export interface HomeKeys {
 export function takeHomeKeys(branch: Branch, partition: PartitionId): HomeKeys | undefined {
   const keys = [...branch.keys.values()].filter(({ address }) => address.partition === partition);
   if (keys.length === 0) return undefined;
-  let keyCount = 0;
   for (const key of keys) {
     branch.keys.delete(key.address.name);
-    if (!branch.pageKeys.delete(key)) keyCount += 1;
+    branch.pageKeys.delete(key);
   }
   if (branch.keys.size === 0) branch.drop();
-  return { keys, acks: branch.acks, keyCount, bytes: branch.isDropped ? branch.bytes : 0 };
+  return { keys, acks: branch.acks };
 }

@@ -13,7 +13,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { reentry } from "../../runtime/turns/call-chain.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Store } from "../../runtime/turns/ports.ts";
-import type { Change, JoinedKeys } from "../../runtime/turns/transactor.ts";
+import type { Change, JoinedKeys, Transactor } from "../../runtime/turns/transactor.ts";
 import {
   isHeld,
   nothing,
@@ -28,16 +28,18 @@ import type { StateCommit } from "../../state/commit.ts";
 import { hasIntent } from "../../state/envelope/ledger.ts";
 import type { OpenChanges } from "./open-changes.ts";
 
+type Stores = Pick<Transactor, "store" | "rootStore">;
+
 export class StandIns implements JoinedKeys {
   readonly #runtime: Runtime;
-  readonly #pendingStore: Store;
+  readonly #stores: Stores;
   readonly #changes: OpenChanges;
   /** Ends the watch over the synchronous handler that has joined keys without locks, if one is running. */
   stopObserving: (() => void) | undefined = undefined;
 
-  constructor(runtime: Runtime, pendingStore: Store, changes: OpenChanges) {
+  constructor(runtime: Runtime, stores: Stores, changes: OpenChanges) {
     this.#runtime = runtime;
-    this.#pendingStore = pendingStore;
+    this.#stores = stores;
     this.#changes = changes;
   }
 
@@ -97,7 +99,7 @@ export class StandIns implements JoinedKeys {
   }
 
   #storeOf({ isCalledPart }: Turn): Store {
-    return isCalledPart ? this.#pendingStore : this.#runtime.store;
+    return isCalledPart ? this.#stores.store : this.#stores.rootStore;
   }
 
   #standInFor(turn: Turn, address: EntityAddress): Turn {

@@ -22,11 +22,13 @@ export interface Holder {
 
 /** A lock as it is asked for. `KeyLocks` raises its `mode` to at least `wanted`. */
 export interface WantedLock extends Lock {
-  readonly owner: Holder | undefined;
+  readonly owner: Holder;
   mode: LockMode;
   readonly wanted: LockMode;
   /** Whether it goes behind all that wait already, because its owner has slept (rule T11). */
   readonly isLate: boolean;
+  /** Whether it may be granted while changes wait for the key. */
+  readonly mayFollow: boolean;
   granted(): void;
   /** Is called instead of `granted` if the call could not end in time. */
   shed(): void;
@@ -45,20 +47,15 @@ export class KeyLocks {
     const { wanted, shedder } = locks;
     if (lock.mode === "shared") locks.expectsWrites = true;
     locks.hasSleepers ||= lock.isLate;
-    const { rank } = lock.owner!;
+    const { rank } = lock.owner;
     const aheadCount = lock.isLate
       ? wanted.length
-      : wanted.findLastIndex(({ owner }) => !precedes(rank, owner!.rank)) + 1;
+      : wanted.findLastIndex(({ owner }) => !precedes(rank, owner.rank)) + 1;
     if (lock.mode === "none" && shedder?.isHopeless(allowedOf(lock), aheadCount) === true)
       return lock.shed();
     wanted.splice(aheadCount, 0, lock);
     this.review(queue);
     if (wanted.length > 0) locks.shedder ??= new KeyLoadShedder();
-  }
-
-  /** Adds the lock of an intent that an earlier primary has stored. */
-  impose(lock: WantedLock): void {
-    this.#locksOn(lock)[1].held.push(lock);
   }
 
   /** Ends a lock, and the wait for it. */
@@ -93,8 +90,8 @@ export class KeyLocks {
     const { held, wanted, hasSleepers } = locksOf(queue)!;
     if (this.#runtime.settings.checksAll) check(held, hasSleepers ? [] : wanted);
     if (wanted.length === 0) return;
-    const oldest = hasSleepers ? oldestOf(wanted) : wanted[0]!.owner!.rank;
-    const holders = held.flatMap(({ owner }) => owner ?? []);
+    const oldest = hasSleepers ? oldestOf(wanted) : wanted[0]!.owner.rank;
+    const holders = held.map(({ owner }) => owner);
     const root = queue.running?.part;
     if (root?.isRoot === true) holders.push(root as typeof root & Holder);
     for (const holder of holders) if (precedes(oldest, holder.rank)) holder.wound();
@@ -105,6 +102,7 @@ export class KeyLocks {
     const late = locksOf(queue)?.shedder?.takeLateLocks(locksOf(queue)!.wanted, this.#now());
     if (late !== undefined) for (const lock of late) lock.shed();
     const locks = locksOf(queue);
+    if (locks !== undefined) locks.awaitsLine = false;
     const lock = locks?.wanted[0];
     if (lock === undefined || queue.running !== undefined || !this.#admit(lock, queue))
       return undefined;
@@ -112,12 +110,18 @@ export class KeyLocks {
   }
 
   #admit(lock: WantedLock, queue: EntityQueue): boolean {
-    const { held, expectsWrites, shedder } = queue.locks!;
+    const locks = queue.locks!;
+    const { held, expectsWrites, shedder } = locks;
     const mode = expectsWrites ? "exclusive" : lock.wanted;
     const other = held[0] === lock ? held[1] : held[0];
     if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive")) return false;
+    if (lock.mode === "none" && this.#isTurnNext(queue)) return false;
+    // A reader would have to wait for the line at its end, and block the writers meanwhile.
+    const { line } = queue;
+    locks.awaitsLine =
+      line !== undefined && !(mode === "exclusive" && line.isOpen && lock.mayFollow);
+    if (locks.awaitsLine) return false;
     if (lock.mode === "none") {
-      if (this.#isTurnNext(queue)) return false;
       held.push(lock);
       shedder?.noteGranted(this.#now());
     }
@@ -133,7 +137,7 @@ export class KeyLocks {
     const { wanted, hasSleepers } = locksOf(queue)!;
     const isBehind = ({ isLate, wantedAt, owner }: WantedLock): boolean =>
       (isLate && turn.part === undefined && turn.request.arrivedAt <= wantedAt) ||
-      isYounger(owner!.rank, this.#ageOf(turn));
+      isYounger(owner.rank, this.#ageOf(turn));
     return hasSleepers ? wanted.every(isBehind) : isBehind(wanted[0]!);
   }
 
@@ -152,6 +156,7 @@ export class KeyLocks {
       wanted: [],
       expectsWrites: false,
       hasSleepers: false,
+      awaitsLine: false,
       shedder: undefined,
     };
     return [queue, locksOf(queue)!];
@@ -169,17 +174,15 @@ function locksOf({ locks }: EntityQueue): Locks<WantedLock> | undefined {
 
 /** Asserts who may hold a key, and in which order the others wait. */
 function check(held: readonly WantedLock[], wanted: readonly WantedLock[]): void {
-  const byAttempts = held.filter(({ owner }) => owner !== undefined);
-  // The locks of an earlier term are swept a moment after an inherited intent has got its own.
-  const isShared = byAttempts.length < 2 || byAttempts.every(({ mode }) => mode === "shared");
+  const isShared = held.length < 2 || held.every(({ mode }) => mode === "shared");
   assert(isShared, "only readers share a key");
   const isInOrder = (lock: WantedLock, at: number): boolean =>
-    at === 0 || !precedes(lock.owner!.rank, wanted[at - 1]!.owner!.rank);
+    at === 0 || !precedes(lock.owner.rank, wanted[at - 1]!.owner.rank);
   assert(wanted.every(isInOrder), "T1: transactions wait in the order of their age");
 }
 
 function oldestOf(wanted: readonly WantedLock[]): Rank {
-  return wanted.map(({ owner }) => owner!.rank).reduce((a, b) => (precedes(a, b) ? a : b));
+  return wanted.map(({ owner }) => owner.rank).reduce((a, b) => (precedes(a, b) ? a : b));
 }
 
 /** Whether `a` goes before `b`. A later attempt goes before what is left of an earlier one. */

@@ -1,6 +1,8 @@
 /** Reads and commits the keys that this node leads, outside any turn. */
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
 import { limits } from "../../model/limits.ts";
 import { emptyReply } from "../../runtime/calls/newest-read.ts";
 import { failureOf } from "../../runtime/calls/served-call.ts";
@@ -55,14 +57,14 @@ export function confirmedStep(
 /** Defines an operation about one attempt that a key's primary answers outside the key's queue. */
 export function keyOperation(
   { self, values }: Runtime,
-  answer: (address: EntityAddress, attempt: string) => Promise<unknown>,
+  answer: (address: EntityAddress, attempt: string) => Promise<Value>,
 ): InternalOperation {
   return {
     runsOn: "key",
     serve: ({ id, input }, address, origin) => {
       void answer(address, values.decode(input) as string)
         .then(
-          (result) => ({ ...emptyReply(id, self), value: values.encode(result === true) }),
+          (result) => ({ ...emptyReply(id, self), value: values.encode(result) }),
           (error: unknown) => failureOf(id, error as LatticeError, self),
         )
         .then((message) => {
@@ -74,13 +76,15 @@ export function keyOperation(
   };
 }
 
-/** Calls a `keyOperation`, which must be safe to repeat. */
+/** Calls a `keyOperation`, which must be safe to repeat. `done` gets its answer, or `undefined` if it fails. */
 export function askKey(
-  { caller, values }: Runtime,
-  { functionName, key }: EntityAddress,
+  { caller, values, addresses }: Runtime,
+  name: EntityName,
   operation: string,
   attempt: string,
-): Promise<boolean> {
+  done: (answer: Value | undefined) => void,
+): void {
+  const { functionName, key } = addresses.ofName(name);
   const call = {
     functionName,
     key,
@@ -93,9 +97,5 @@ export function askKey(
     isRetry: false,
     session: undefined,
   };
-  return new Promise((resolve, reject) => {
-    caller.call(call, (end) =>
-      end.type === "ok" ? resolve(values.decode(end.value) === true) : reject(end.error),
-    );
-  });
+  caller.call(call, (end) => done(end.type === "ok" ? values.decode(end.value) : undefined));
 }

@@ -19,6 +19,8 @@ export interface KeyUser {
   readonly isCalling: boolean;
   /** When the call times out, on the monotonic clock. */
   readonly deadlineAt: number;
+  /** Whether the call reads the key outside a lock's view, so that no change may wait for it. */
+  readonly needsEmptyLine?: boolean;
   /** Fails the call while it waits for the lock. */
   refuse(error: LatticeError): void;
 }
@@ -55,19 +57,23 @@ export class LockedKey implements WantedLock {
   readonly address: EntityAddress;
   /** The term in which the lock counts. */
   readonly leadership: object;
-  owner: LockOwner | undefined;
+  readonly owner: LockOwner;
+  readonly code: RegisteredFunction | undefined;
   mode: LockMode = "none";
   wanted: LockMode = "none";
   /** The incarnation of the state that the first call found, or -1 before that. */
   incarnation = -1;
+  /** The last sequence number of the primary's writer in that state. */
+  sequence = 0;
+  /** Whether that state has included a waiting change which was undone. */
+  isSpoiled = false;
   grantedAt = Infinity;
   wantedAt = Infinity;
   deadlineAt = Infinity;
   readonly #runtime: Runtime;
   readonly #locks: KeyLocks;
-  readonly #code: RegisteredFunction | undefined;
-  #sequence = 0;
   #delaysMoves = false;
+  #isReleased = false;
   #steps: Step[] = [];
   /** The index of the step that runs or waits for the lock. The earlier ones have ended. */
   #current = 0;
@@ -81,7 +87,7 @@ export class LockedKey implements WantedLock {
     { runtime, locks }: LockHost,
     address: EntityAddress,
     leadership: object,
-    owner?: LockOwner,
+    owner: LockOwner,
   ) {
     const { registry } = runtime;
     this.#runtime = runtime;
@@ -89,17 +95,21 @@ export class LockedKey implements WantedLock {
     this.address = address;
     this.leadership = leadership;
     this.owner = owner;
-    const isKnown = owner !== undefined && registry.has(address.functionName);
-    this.#code = isKnown ? registry.find(address.functionName) : undefined;
+    const isKnown = registry.has(address.functionName);
+    this.code = isKnown ? registry.find(address.functionName) : undefined;
   }
 
   /** A lock that is raised is never late, or it could stand behind a call that waits for it. */
   get isLate(): boolean {
-    return this.mode === "none" && this.owner!.hasSlept;
+    return this.mode === "none" && this.owner.hasSlept;
+  }
+
+  get mayFollow(): boolean {
+    return this.user?.needsEmptyLine !== true;
   }
 
   get hasReplacedCode(): boolean {
-    return this.mode === "exclusive" && this.#code?.isReplaced !== false;
+    return this.mode === "exclusive" && this.code?.isReplaced !== false;
   }
 
   get user(): KeyUser | undefined {
@@ -130,7 +140,6 @@ export class LockedKey implements WantedLock {
 
   /** Calls `begin` once the key is locked and the earlier calls have left it, possibly at once. */
   enter(user: KeyUser, mode: LockMode, begin: () => void = noop): Pick<Step, "afterCommit"> {
-    assert(this.owner !== undefined, "no call enters a key that has an intent");
     if (this.#steps.length === 0 && this.mode === "none") {
       this.wantedAt = this.#runtime.platform.clock.now();
       this.deadlineAt = user.deadlineAt;
@@ -150,7 +159,7 @@ export class LockedKey implements WantedLock {
     else {
       this.#steps.splice(at, 1);
       this.wanted = this.mode;
-      this.owner?.setWaiting(this, false);
+      this.owner.setWaiting(this, false);
       this.#locks.withdraw(this);
     }
     this.granted();
@@ -167,7 +176,7 @@ export class LockedKey implements WantedLock {
     if (step === undefined) return;
     if (this.wanted !== "exclusive") this.wanted = step.mode;
     if (!this.#isGranted(step)) return this.#want(step);
-    this.owner!.setWaiting(this, false);
+    this.owner.setWaiting(this, false);
     if (this.grantedAt === Infinity) {
       this.grantedAt = this.#runtime.expiryNow();
       this.#delayMoves(true);
@@ -182,7 +191,7 @@ export class LockedKey implements WantedLock {
   #want(step: Step): void {
     this.#locks.want(this);
     const isWaiting = this.#steps[this.#current] === step && !this.#isGranted(step);
-    if (isWaiting) this.owner!.setWaiting(this, true);
+    if (isWaiting) this.owner.setWaiting(this, true);
   }
 
   shed(): void {
@@ -190,10 +199,8 @@ export class LockedKey implements WantedLock {
     this.user?.refuse(tooManyWaiting(this.address.name, leftMs));
   }
 
-  /** Passes the lock to an intent, which moves with its partition. */
-  disown(): void {
-    this.owner = undefined;
-    this.#delayMoves(false);
+  spoil(): void {
+    this.isSpoiled ||= this.incarnation >= 0;
   }
 
   #delayMoves(delays: boolean): void {
@@ -203,6 +210,8 @@ export class LockedKey implements WantedLock {
   }
 
   release(): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
     this.#delayMoves(false);
     this.#current = this.#steps.length;
     this.#locks.release(this);
@@ -210,11 +219,11 @@ export class LockedKey implements WantedLock {
 
   /** @throws LatticeError `unavailable` unless the key is still as the first call found it */
   check({ leadership, entity, writer }: OpenEntity): void {
-    if (leadership !== this.leadership) throw locksLost();
+    if (leadership !== this.leadership || this.isSpoiled) throw locksLost();
     if (this.incarnation < 0) return;
     // Only the reaping of a deleted key passes a lock.
     const isSame =
-      entity.incarnation === this.incarnation && entity.sequenceOf(writer) === this.#sequence;
+      entity.incarnation === this.incarnation && entity.sequenceOf(writer) === this.sequence;
     if (!isSame) throw locksLost();
   }
 
@@ -223,7 +232,7 @@ export class LockedKey implements WantedLock {
     this.check(open);
     const { entity, writer, usedUp, degraded, watermark, copiesMax, leadership } = open;
     this.incarnation = entity.incarnation;
-    this.#sequence = entity.sequenceOf(writer);
+    this.sequence = entity.sequenceOf(writer);
     for (; this.#shownCount < this.#current; this.#shownCount += 1) {
       const { commit } = this.#steps[this.#shownCount]!;
       if (commit === undefined) continue;
@@ -238,6 +247,7 @@ export class LockedKey implements WantedLock {
     return { entity: this.#shown, writer, usedUp, degraded, watermark, copiesMax, leadership };
   }
 
+  /** Adds the commit of the current call, or that of a root which has used the key with `ctx.transact`. */
   add(commit: StateCommit): void {
     const step = this.#steps[this.#current];
     assert(this.mode === "exclusive", "only the sole holder of a key changes it");

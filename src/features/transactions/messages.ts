@@ -1,10 +1,10 @@
 /** What the nodes of a transaction tell each other. Only nodes send it, so nothing is validated. */
 import type { LatticeError } from "../../model/error.ts";
 import type { EntityName, NodeId } from "../../model/ids.ts";
-import type { SeenPosition } from "../../model/log-position.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { Age } from "../../runtime/turns/age.ts";
 import type { AskRequest } from "../../runtime/turns/ports.ts";
+import type { LockReport, Step } from "../../wire/step-messages.ts";
 
 /** What decides between two attempts that want the same key. */
 export interface Rank extends Age {
@@ -52,8 +52,14 @@ export interface PartRequest extends Pick<AskRequest, "operation" | "input" | "t
   readonly page: { readonly where?: unknown } | undefined;
 }
 
-/** Names what an attempt holds on a node. If the node loses that, a later branch has another id. */
-export type BranchName = readonly [node: NodeId, id: string];
+/**
+ * Names what an attempt holds on a node. If the node loses that, a later branch has another id. A call's
+ * answer also says how many keys and bytes the branch had then.
+ */
+export type BranchName = readonly [node: NodeId, id: string, keyCount?: number, bytes?: number];
+
+/** A changed key for which others wait, with its node and their number. */
+export type WantedKey = readonly [key: EntityName, node: NodeId, count: number];
 
 /** What a call has left behind, together with the calls below it. */
 export interface Footprint {
@@ -64,9 +70,17 @@ export interface Footprint {
   readonly changed: readonly string[];
   /** The functions whose guards are locked. */
   readonly searched: readonly string[];
+  /** The most wanted of the changed keys, if others wait for any. */
+  readonly wanted: WantedKey | undefined;
 }
 
-export const noFootprint: Footprint = { branches: [], abandoned: [], changed: [], searched: [] };
+export const noFootprint: Footprint = {
+  branches: [],
+  abandoned: [],
+  changed: [],
+  searched: [],
+  wanted: undefined,
+};
 
 export type PartAnswer = { readonly footprint: Footprint } & (
   | {
@@ -84,34 +98,9 @@ export type PartAnswer = { readonly footprint: Footprint } & (
   | { readonly type: "gone" | "unlocked" }
 );
 
-export interface Preparation {
-  readonly attempt: string;
-  readonly branch: string;
-  /** Whether to store the intents of the keys that were changed. */
-  readonly stores: boolean;
-  /** Whether to confirm and release all other locks afterwards, and how safe their state must be. */
-  readonly validates: "no" | "in memory" | "on disk";
-  readonly inSession: boolean;
-}
-
-export interface Prepared {
-  /** The keys that now have an intent. */
-  readonly written: readonly EntityName[];
-  readonly keyCount: number;
-  /** How many of those keys only pages have read. */
-  readonly pageKeyCount: number;
-  readonly bytes: number;
-  readonly seen: readonly SeenPosition[];
-}
-
 /** What a branch tells its coordinator. */
 export type Report =
-  /** An older attempt wants one of its keys, or it has released them all since. */
-  | "wounded"
-  | "spared"
-  /** It has begun to wait for a lock, or waits no longer. */
-  | "waits"
-  | "goes on"
+  | LockReport
   /** Parallel calls of the attempt have seen each other's changes, and one has to be undone. */
   | "entangled"
   /** A called handler has left work running. */
@@ -123,17 +112,16 @@ export type Report =
 
 type Paths = readonly [attempt: string, paths: readonly string[]];
 
-export const prepareRequest: RequestName<Preparation, Prepared> = "(tx-prepare)";
+/** Carries a step between two nodes that have no link. */
+export const stepRequest: RequestName<readonly [from: NodeId, Step], null> = "(tx-step)";
+/** Returns the name of an attempt's branch with its present load, if there is one. */
+export const loadRequest: RequestName<string, BranchName | null> = "(tx-load)";
 /** Undoes the calls below some paths, and returns whether that was possible. */
 export const undoRequest: RequestName<Paths, boolean> = "(tx-undo)";
 /** Like `undoRequest`, for calls that may still run or arrive. */
 export const abandonRequest: RequestName<Paths, boolean> = "(tx-abandon)";
 /** Releases the keys that only the calls below some paths have used. Nothing depends on its arrival. */
 export const releaseRequest: RequestName<Paths, boolean> = "(tx-release)";
-/** Tells a node that an attempt will never commit. Nothing depends on its arrival. */
-export const abortRequest: RequestName<string, null> = "(tx-abort)";
-/** Tells a node that an attempt has committed, and needs no branch that its abandoned calls have left. */
-export const dropRequest: RequestName<string, null> = "(tx-drop)";
 /** Returns whether the attempt is still running afterwards. */
 export const reportRequest: RequestName<readonly [attempt: string, Report], boolean> =
   "(tx-report)";
@@ -141,7 +129,7 @@ export const reportRequest: RequestName<readonly [attempt: string, Report], bool
 export const callOperation = "(tx-call)";
 /** Makes a key apply the intent of an attempt. */
 export const applyOperation = "(tx-apply)";
-/** Asks a root whether an attempt is certain never to commit. */
+/** Asks a decider for its `Verdict` on an attempt. */
 export const outcomeOperation = "(tx-outcome)";
 
 /** The function name of the keys that guard searches (rule T12). It has no definition, and its keys no state. */

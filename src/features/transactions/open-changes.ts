@@ -2,29 +2,24 @@
  * The changes of transactions that this node's committed state does not show yet, although other calls
  * may already follow from them. Searches read only committed state, so they wait for these (rule T9).
  *
- *     a called key    its intent is committed ───────────────▶ the commit that ends it is confirmed
- *     a root's keys   it prepares ─▶ it commits ─────────────▶ that commit is confirmed
- *
- * The called keys of the root's partition count among the root's keys.
+ *     it takes a place in its key's line ─▶ its commits are appended ─▶ they are confirmed
  */
+import type { Place } from "../../commitment/line.ts";
 import { noop } from "../../model/empty.ts";
+import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import type { StateCommit } from "../../state/commit.ts";
-import { Draft } from "../../state/draft.ts";
-import type { Entity } from "../../state/entity.ts";
+import { Entity } from "../../state/entity.ts";
 import { attemptOfIntent } from "../../state/envelope/ledger.ts";
+import { commitsOfIntent } from "../../state/intent-commits.ts";
 import { ifCommitted } from "../../state/settled.ts";
 
-/** Where an open change is kept. */
-type Source =
-  | { readonly type: "draft"; readonly draft: Draft | Entity }
-  | { readonly type: "commit"; readonly commit: StateCommit }
-  | { readonly type: "intent"; readonly attempt: string };
-
 const none: readonly OpenChange[] = [];
+/** A reader of a whole partition waits for a change until that has been open for this long. */
+const settleMsMax = 5_000;
 /** How many keys are checked for an inherited intent between two pauses. */
 const keysPerStep = 256;
 
@@ -32,15 +27,20 @@ const keysPerStep = 256;
 export class OpenChange {
   readonly name: EntityName;
   readonly partition: PartitionId;
-  source: Source;
+  /** The term in which the change is open. */
+  readonly leadership: object | undefined;
+  /** Where the change is: in a place, in the log up to a commit, or in the key's ledger as the intent of an attempt. */
+  place: Place | undefined = undefined;
+  commit: StateCommit | undefined = undefined;
+  attempt: string | undefined = undefined;
   isOver = false;
   #over: Promise<void> | undefined = undefined;
   #resolve = noop;
 
-  constructor(name: EntityName, partition: PartitionId, source: Source) {
+  constructor(name: EntityName, partition: PartitionId, leadership: object | undefined) {
     this.name = name;
     this.partition = partition;
-    this.source = source;
+    this.leadership = leadership;
   }
 
   /** Resolves once the committed state shows the outcome, or this node has lost the key. */
@@ -59,15 +59,17 @@ export class OpenChanges {
   /** A number that rises whenever this node gains or loses a partition, or its copy is replaced. */
   epoch = 0;
   readonly #partitions: Runtime["partitions"];
+  readonly #clock: Runtime["platform"]["clock"];
+  readonly #scheduler: Runtime["scheduler"];
   readonly #byKey = new TransientMap<EntityName, OpenChange[]>();
   /** The `epoch` that the last change of each partition has begun. */
   readonly #epochs = new Map<PartitionId, number>();
-  /** The term in which each partition was led at its last change, if it was. */
-  readonly #terms = new Map<PartitionId, object | undefined>();
   /** The led partitions that may have inherited an intent, with their keys that are left to check. */
   readonly #unchecked = new Map<PartitionId, Iterator<Entity> | undefined>();
 
-  constructor(partitions: Runtime["partitions"]) {
+  constructor({ partitions, scheduler, platform }: Runtime) {
+    this.#clock = platform.clock;
+    this.#scheduler = scheduler;
     this.#partitions = partitions;
   }
 
@@ -80,7 +82,7 @@ export class OpenChanges {
     return this.#unchecked.size === 0;
   }
 
-  /** Finds the intents of earlier primaries. Their keys are never packed. */
+  /** Finds the intents that earlier primaries have stored in ledgers. Their keys are never packed. */
   *catchUp(): Generator<void, void> {
     for (const partition of this.#unchecked.keys()) {
       while (this.#unchecked.has(partition)) {
@@ -115,34 +117,74 @@ export class OpenChanges {
     return (this.#epochs.get(partition) ?? 0) > epoch;
   }
 
+  /** Returns the changes to the keys of a partition that are open now. */
+  inPartition(partition: PartitionId): readonly OpenChange[] {
+    while (this.#unchecked.has(partition)) this.#checkSome(partition);
+    return this.#byKey.values().flatMap((all) => (all[0]!.partition === partition ? all : none));
+  }
+
+  /** Resolves when all these changes have ended, or after a time. */
+  whenOver(changes: readonly OpenChange[], maxMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#scheduler.after(maxMs, resolve);
+      void Promise.all(changes.map(({ over }) => over)).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /**
+   * Resolves once the committed state of a partition shows every transaction that has been answered.
+   * @throws LatticeError `unavailable` if one stays undecided
+   */
+  async settle(partition: PartitionId): Promise<void> {
+    const open = this.inPartition(partition);
+    if (open.length === 0) return;
+    const now = this.#clock.now();
+    const lastAt = open.reduce(
+      (at, { place }) => Math.max(at, place?.share.madeAt ?? now),
+      -Infinity,
+    );
+    await this.whenOver(open, Math.max(0, lastAt + settleMsMax - now));
+    const stuck = open.find(({ isOver }) => !isOver);
+    if (stuck === undefined) return;
+    const why = "is locked by a transaction that waits for a node";
+    throw new LatticeError("unavailable", `${stuck.name} ${why}: try again when all nodes are up`);
+  }
+
   /** Returns the key as it is if the transaction commits. The change must not be over. */
-  outcomeOf({ name, partition, source }: OpenChange): Draft | Entity | undefined {
-    if (source.type === "draft") return source.draft;
+  outcomeOf({ name, partition, place, commit }: OpenChange): Entity | undefined {
     const replica = this.#partitions.replica(partition);
-    if (source.type === "commit") return replica?.tip(name, false);
-    const entity = replica?.glance(name);
-    return entity && ifCommitted(entity);
-  }
-
-  /** Notes what a root that is about to release its read locks will commit: a draft, or a called key's new state. */
-  drafted(draft: Draft | Entity): void {
-    if (!(draft instanceof Draft)) this.#add(draft.name, { type: "draft", draft });
-    else if (draft.hasChanges) this.#add(draft.entity.name, { type: "draft", draft });
-  }
-
-  /** Ends a draft that has not become a commit. */
-  dropDraft(name: EntityName): void {
-    this.#end(name, ({ source }) => source.type === "draft");
-  }
-
-  /** Notes the commits that a transaction is about to make without intents. */
-  committing(commits: readonly StateCommit[]): void {
-    for (const commit of commits) {
-      const source = { type: "commit", commit } as const;
-      const drafted = this.#byKey.get(commit.entity)?.find((one) => one.source.type === "draft");
-      if (drafted === undefined) this.#add(commit.entity, source);
-      else drafted.source = source;
+    if (place === undefined && commit === undefined) {
+      const entity = replica?.glance(name);
+      return entity && ifCommitted(entity);
     }
+    const newest = replica?.tip(name, false);
+    if (commit !== undefined) return newest;
+    const { line, share, commits, incarnation } = place!;
+    const entity = newest ?? Entity.create(name, incarnation);
+    if (!share.isStored) return line.stateAt(place!, entity);
+    // An intent in a ledger has taken the sequence number of its first commit.
+    const intent = { attempt: share.attempt, decider: share.decider, incarnation, commits };
+    const after = entity.clone();
+    const target = { entity, writer: commits[0]!.writer, usedUp: 0 };
+    for (const one of commitsOfIntent(target, intent)) after.apply(one);
+    return after;
+  }
+
+  /** Notes a change that has begun to wait in its line. */
+  placed(place: Place): OpenChange {
+    const { name, partition } = place.line.key;
+    const change = this.#add(new OpenChange(name, partition, place.share.leadership));
+    change.place = place;
+    return change;
+  }
+
+  /** Notes the commits that a transaction is about to make without waiting. */
+  committing(commits: readonly StateCommit[]): void {
+    for (const commit of commits)
+      this.#addNow(commit.entity, this.#partitions.partitionOf(commit.entity)).commit = commit;
   }
 
   /** Follows the committed state of a key that this node leads. */
@@ -151,47 +193,57 @@ export class OpenChanges {
   }
 
   #follow(partition: PartitionId, entity: Entity): void {
-    const { name } = entity;
-    const attempt = attemptOfIntent(entity);
-    this.#end(name, ({ source }) =>
-      source.type === "commit"
-        ? entity.sequenceOf(source.commit.writer) >= source.commit.sequence
-        : source.type === "intent" && source.attempt !== attempt,
-    );
-    const isKnown = this.#byKey.get(name)?.some(({ source }) => source.type === "intent");
-    if (attempt !== undefined && !isKnown) this.#add(name, { type: "intent", attempt }, partition);
+    const intent = entity.ledgerIfAny && attemptOfIntent(entity);
+    const changes = this.#byKey.get(entity.name) ?? none;
+    let isKnown = false;
+    for (let at = changes.length - 1; at >= 0; at--) {
+      const { commit, attempt } = changes[at]!;
+      isKnown ||= attempt === intent;
+      const isOver = commit
+        ? entity.sequenceOf(commit.writer) >= commit.sequence
+        : attempt !== undefined && attempt !== intent;
+      if (isOver) this.#remove(changes as OpenChange[], at);
+    }
+    if (intent !== undefined && !isKnown) this.#addNow(entity.name, partition).attempt = intent;
   }
 
   reset(partition: PartitionId, leads: boolean): void {
     this.#epochs.set(partition, ++this.epoch);
     if (leads) this.#unchecked.set(partition, undefined);
     else this.#unchecked.delete(partition);
-    const leadership = this.#partitions.replica(partition)?.leadership;
     // A deploy changes no term, and the transactions go on.
-    if (leadership !== undefined && this.#terms.get(partition) === leadership) return;
-    this.#terms.set(partition, leadership);
-    for (const [first] of this.#byKey.values())
-      if (first!.partition === partition) this.#end(first!.name, () => true);
+    const leadership = this.#partitions.replica(partition)?.leadership;
+    for (const change of this.#byKey.values().flat())
+      if (change.partition === partition && change.leadership !== leadership) this.end(change);
   }
 
-  #add(name: EntityName, source: Source, partition = this.#partitions.partitionOf(name)): void {
-    const change = new OpenChange(name, partition, source);
+  end(change: OpenChange): void {
+    if (change.isOver) return;
+    const changes = this.#byKey.get(change.name)!;
+    this.#remove(changes, changes.indexOf(change));
+  }
+
+  #addNow(name: EntityName, partition: PartitionId): OpenChange {
+    const leadership = this.#partitions.replica(partition)?.leadership;
+    return this.#add(new OpenChange(name, partition, leadership));
+  }
+
+  #add(change: OpenChange): OpenChange {
+    const { name } = change;
     if (this.#byKey.get(name)?.push(change) === undefined) this.#byKey.set(name, [change]);
+    return change;
   }
 
-  #end(name: EntityName, isOver: (change: OpenChange) => boolean): void {
-    const changes = this.#byKey.get(name);
-    if (changes === undefined) return;
-    for (const change of changes) if (isOver(change)) change.end();
-    const left = changes.filter((change) => !change.isOver);
-    if (left.length === 0) this.#byKey.delete(name);
-    else this.#byKey.set(name, left);
+  #remove(changes: OpenChange[], at: number): void {
+    const [change] = changes.splice(at, 1);
+    if (changes.length === 0) this.#byKey.delete(change!.name);
+    change!.end();
   }
 }
 
 /** Searches and transactions share this feature, so it comes before both. Transactions tell it of commits. */
-export const openChangesFeature = ({ partitions }: Runtime) => {
-  const changes = new OpenChanges(partitions);
+export const openChangesFeature = (runtime: Runtime) => {
+  const changes = new OpenChanges(runtime);
   return {
     changes,
     onPartition: (partition, leads) => changes.reset(partition, leads),

@@ -32,7 +32,7 @@ import {
   type Ticket,
 } from "./messages.ts";
 import { runPrelude } from "./preludes.ts";
-import { addNew } from "./reach.ts";
+import { addNew, moreWanted } from "./reach.ts";
 import type { Services } from "./services.ts";
 import { TurnCalls, type CallingPart } from "./turn-calls.ts";
 
@@ -312,13 +312,18 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
 
   #undone(error: LatticeError): void {
     if (this.#runsAgain) this.#goOn();
-    else this.#answer({ type: "refused", error, footprint: { ...this.#footprint(), changed: [] } });
+    else
+      this.#answer({
+        type: "refused",
+        error,
+        footprint: { ...this.#footprint(), changed: [], wanted: undefined },
+      });
   }
 
   #succeed(value: Uint8Array): void {
     const [branch, turn] = [this.#branch, this.#turn];
     const error = branch && excessOf(branch);
-    const footprint = this.#footprint();
+    const footprint = this.#footprint(turn?.answer?.hasCommit === true);
     if (turn !== undefined && (turn.answer?.hasCommit === true || turn.hasAfterCommit))
       addNew(
         footprint.changed,
@@ -350,11 +355,15 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     });
   }
 
-  #footprint(): Footprint & { readonly changed: string[] } {
-    const { branches, abandoned, changed, searched } = this.#calls?.reach ?? noFootprint;
-    const { functionName, key } = this.#address;
+  #footprint(hasCommit = false): Footprint & { readonly changed: string[] } {
+    const { branches, abandoned, changed, searched, wanted } = this.#calls?.reach ?? noFootprint;
+    const { functionName, key, name } = this.#address;
+    const { turns, self } = this.#services.runtime;
+    const isChanged = hasCommit && this.lock?.isWritten === true;
+    const count = isChanged ? turns.queues.get(name)!.rivalCount : 0;
     return {
-      branches: this.#branch === undefined ? branches : [this.#branch.name, ...branches],
+      wanted: count > 0 ? moreWanted(wanted, [name, self, count]) : wanted,
+      branches: this.#branch === undefined ? branches : [this.#branch.load, ...branches],
       abandoned,
       changed: [...changed],
       searched: functionName === guardFunction ? [key] : searched,

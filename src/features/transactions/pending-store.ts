@@ -4,19 +4,20 @@ import { assert } from "../../model/assert.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Confirmation, Confirmed, Store } from "../../runtime/turns/ports.ts";
 import type { StateCommit } from "../../state/commit.ts";
-import { hasIntent } from "../../state/envelope/ledger.ts";
+import { endOfIntent, hasIntent } from "../../state/envelope/ledger.ts";
 import type { Branch } from "./branch.ts";
-import { openLed } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
+import type { Places } from "./places.ts";
 
 /** Nothing waits for copies here, because the attempt confirms all its keys at its end. */
 const atOnce: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
 
-export function pendingStore(runtime: Runtime): Store {
+export function pendingStore(runtime: Runtime, places: Places): Store {
   const { store, turns } = runtime;
   const keyOf = (name: string) => turns.queues.get(name)?.exclusiveLock as LockedKey | undefined;
   const keep = (commits: readonly StateCommit[], acks: OwnAcks, turn: Confirmed): void => {
-    for (const commit of commits) {
+    for (const made of commits) {
+      const commit = made.withOperations([...made.operations, endOfIntent]);
       const key = keyOf(commit.entity)!;
       key.add(commit);
       (key.owner as Branch).count(commit, acks);
@@ -25,7 +26,7 @@ export function pendingStore(runtime: Runtime): Store {
   };
   return {
     open: (address) => {
-      const open = openLed(runtime, address);
+      const open = places.open(address);
       assert(!hasIntent(open.entity), "T3: no call of a transaction passes an intent");
       return keyOf(address.name)?.withCommits(open) ?? open;
     },

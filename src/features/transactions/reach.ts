@@ -1,6 +1,6 @@
 /** What the calls of one turn have left behind so far, on all nodes. */
 import type { NodeId } from "../../model/ids.ts";
-import type { BranchName, Footprint } from "./messages.ts";
+import type { BranchName, Footprint, WantedKey } from "./messages.ts";
 
 /** The calls that have changed nothing, and whose locks a sleep releases. */
 interface Reads {
@@ -15,6 +15,7 @@ export class Reach implements Footprint {
   readonly branches: BranchName[] = [];
   readonly abandoned: string[] = [];
   readonly changed: string[] = [];
+  wanted: WantedKey | undefined = undefined;
   /** The guards of the calls that have changed something, and so stay locked. */
   readonly #searchedForGood: string[] = [];
   #reads: Reads | undefined = undefined;
@@ -33,18 +34,23 @@ export class Reach implements Footprint {
 
   /** Notes a branch. Returns false if its node has had another, whose locks are then lost. */
   note(branch: BranchName): boolean {
-    const known = this.branches.find(([node]) => node === branch[0]);
-    if (known === undefined) this.branches.push(branch);
-    return known === undefined || known[1] === branch[1];
+    const at = this.branches.findIndex(([node]) => node === branch[0]);
+    if (at < 0) return this.branches.push(branch) > 0;
+    const [node, id, keyCount = 0, bytes = 0] = this.branches[at]!;
+    // Answers may overtake each other.
+    const most = [Math.max(keyCount, branch[2] ?? 0), Math.max(bytes, branch[3] ?? 0)] as const;
+    this.branches[at] = [node, id, ...most];
+    return id === branch[1];
   }
 
   /** Adds a call that has ended. Returns false if locks are lost. */
-  add(path: string, { branches, abandoned, changed, searched }: Footprint): boolean {
+  add(path: string, { branches, abandoned, changed, searched, wanted }: Footprint): boolean {
     let isWhole = true;
     for (const branch of branches) isWhole = this.note(branch) && isWhole;
     for (const one of abandoned) this.abandoned.push(one);
     if (changed.length > 0) {
       addNew(this.changed, changed);
+      this.wanted = moreWanted(this.wanted, wanted);
       addNew(this.#searchedForGood, searched);
     } else if (branches.length > 0) {
       if (searched.length === 0) this.#addRead(path, branches);
@@ -77,4 +83,11 @@ export class Reach implements Footprint {
 
 export function addNew(list: string[], more: readonly string[]): void {
   for (const one of more) if (!list.includes(one)) list.push(one);
+}
+
+export function moreWanted(
+  a: WantedKey | undefined,
+  b: WantedKey | undefined,
+): WantedKey | undefined {
+  return a === undefined || (b !== undefined && b[2] > a[2]) ? b : a;
 }

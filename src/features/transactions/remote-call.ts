@@ -20,6 +20,7 @@ import {
   type EarlierRun,
   type PartAnswer,
   type PartRequest,
+  type WantedKey,
 } from "./messages.ts";
 import type { Services } from "./services.ts";
 
@@ -49,6 +50,7 @@ type AnswerTuple = readonly [
   abandoned: readonly string[],
   changed: readonly string[],
   searched: readonly string[],
+  wanted?: WantedKey,
 ];
 
 export function callRemotely(
@@ -179,10 +181,19 @@ function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
 }
 
 function tupleOfAnswer(answer: PartAnswer): Value {
-  const { branches, abandoned, changed, searched } = answer.footprint;
+  const { branches, abandoned, changed, searched, wanted } = answer.footprint;
   const isOk = answer.type === "ok";
   const result = isOk ? answer.value : "error" in answer ? tupleOfError(answer.error) : null;
-  return [answer.type, result, isOk && answer.hasDrawn, branches, abandoned, changed, searched];
+  const tuple = [
+    answer.type,
+    result,
+    isOk && answer.hasDrawn,
+    branches,
+    abandoned,
+    changed,
+    searched,
+  ];
+  return (wanted === undefined ? tuple : [...tuple, wanted]) as Value;
 }
 
 function tupleOfError(error: LatticeError): Value {
@@ -193,8 +204,8 @@ function tupleOfError(error: LatticeError): Value {
 }
 
 function answerOf(tuple: AnswerTuple): PartAnswer {
-  const [type, result, hasDrawn, branches, abandoned, changed, searched] = tuple;
-  const footprint = { branches, abandoned, changed, searched };
+  const [type, result, hasDrawn, branches, abandoned, changed, searched, wanted] = tuple;
+  const footprint = { branches, abandoned, changed, searched, wanted };
   if (type === "ok") return { type, footprint, value: result as Uint8Array, hasDrawn };
   if (type === "gone" || type === "unlocked") return { type, footprint };
   return { type, footprint, error: new LatticeError(...(result as ErrorTuple)) };

@@ -9,7 +9,7 @@ import type { LockMode } from "../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Branch } from "./branch.ts";
 import { locksLost, usedBothWays } from "./failures.ts";
-import { betweenTurns, openLed } from "./led-keys.ts";
+import { betweenTurns } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
 import type { Services } from "./services.ts";
 
@@ -33,6 +33,10 @@ export class RootKeys implements KeyUser {
     branch.calls.add(this);
   }
 
+  get needsEmptyLine(): boolean {
+    return this.#turn.operation.isQuery;
+  }
+
   get deadlineAt(): number {
     return this.#turn.deadlineAt;
   }
@@ -52,7 +56,7 @@ export class RootKeys implements KeyUser {
       });
     }
     if (this.#awaitedCount > 0) return false;
-    key.withCommits(openLed(this.#services.runtime, address));
+    key.withCommits(this.#services.places.open(address));
     return true;
   }
 

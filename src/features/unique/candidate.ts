@@ -61,6 +61,9 @@ export function candidateOperations(
 async function checkLocked(turn: Turn, runtime: Runtime): Promise<Standing> {
   const { address, input } = turn.request;
   const id = runtime.values.decode(input) as string;
+  const line = runtime.turns.queues.get(turn.name)?.line;
+  if (line !== undefined) await new Promise<void>((goOn) => line.afterAll(goOn));
+  turn.checkActive();
   const isPending = isChangedUnderLock(runtime, turn.name, id);
   if (isPending || id in claimsIn(runtime.store.open(address)!.entity)) return "held";
   awaitDisks(turn);
@@ -71,9 +74,11 @@ async function checkLocked(turn: Turn, runtime: Runtime): Promise<Standing> {
   return "free";
 }
 
-/** Whether the transaction that has locked a key has claimed or freed a value for it. */
+/** Whether a transaction that has locked a key, or whose change waits for it, has claimed or freed a value for it. */
 function isChangedUnderLock({ turns }: Runtime, name: EntityName, id: string): boolean {
-  return (turns.queues.get(name)?.exclusiveLock?.commits ?? [])
+  const queue = turns.queues.get(name);
+  return [...(queue?.line?.places ?? []), queue?.exclusiveLock]
+    .flatMap((holder) => holder?.commits ?? [])
     .flatMap(({ operations }) => operations)
     .some((one) => "path" in one && one.path[0] === claimsField && one.path[1] === id);
 }

@@ -18,6 +18,9 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
     case "call":
       connectionCallsOf(parts, peer.id).serve(message);
       return;
+    case "step":
+      parts.hooks.transactor?.receive(peer.id, message.step);
+      return;
     case "cancel":
       parts.callsByPeer.get(peer.id)?.cancel(message.id);
       return;

@@ -20,7 +20,7 @@ export class RejectionWatch {
   readonly #errors: object[] = [];
 
   add(error: object): void {
-    if (watches.size === 0) listen();
+    if (this.#errors.length === 0) listen();
     watches.set(error, this);
     this.#errors.push(error);
   }
@@ -38,9 +38,7 @@ export class RejectionWatch {
 
   stop(): void {
     for (const error of this.#errors.splice(0)) watches.delete(error);
-    if (watches.size > 0) return;
-    process.off("unhandledRejection", onUnhandled).off("rejectionHandled", onHandled);
-    process.off("uncaughtExceptionMonitor", onUnhandled);
+    if (watches.size === 0) stopListening();
   }
 }
 
@@ -53,7 +51,14 @@ export function afterRejections(step = noop): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
+function stopListening(): void {
+  process.off("unhandledRejection", onUnhandled).off("rejectionHandled", onHandled);
+  process.off("uncaughtExceptionMonitor", onUnhandled);
+}
+
+/** Each watch listens anew, because the program may have added or removed listeners since the last. */
 function listen(): void {
+  stopListening();
   // As the only listener, this would keep the process from ending on any unhandled rejection.
   if (process.listenerCount("unhandledRejection") > 0)
     process.on("unhandledRejection", onUnhandled).on("rejectionHandled", onHandled);

@@ -1,7 +1,6 @@
 /** Takes images of a copy that are read gradually, and decides whether an image fits a copy. */
 import { sameTerm } from "../../model/term.ts";
 import type {
-  Note,
   Commit,
   CopyImage,
   ImageEntity,
@@ -39,15 +38,11 @@ export function freeze<E extends ReplicatedEntity<E>>(
   const ahead = new Map(copy.log().map(({ commit, slot }) => [commit.entity, slot]));
   for (const [name, slot] of ahead) frozen.set(name, slot.newest);
   for (const [name, notes] of copy.notes.bySubject)
-    frozen.set(name, withNotes(ahead.get(name)?.newest ?? store.loadBriefly(name), notes));
+    frozen.set(
+      name,
+      copy.withNotes(name, ahead.get(name)?.newest ?? store.loadBriefly(name), notes),
+    );
   return frozen;
-}
-
-export function withNotes<E extends ReplicatedEntity<E>>(
-  entity: E | undefined,
-  notes: readonly Note[] | undefined,
-): E | undefined {
-  return notes === undefined ? entity : entity?.withNotes(notes.map(({ bytes }) => bytes));
 }
 
 /** Adds saved state to the copy of a partition that has not begun to serve (rule 19). */

@@ -3,7 +3,7 @@
  * outside that entity, so that ending the work takes no commit.
  */
 import type { EntityName } from "../../model/ids.ts";
-import { subjectOf } from "../../wire/notes.ts";
+import { isAbout, subjectOf } from "../../wire/notes.ts";
 import type { Note, NoteChanges } from "../../wire/replication-messages.ts";
 
 export class Notes {
@@ -22,6 +22,11 @@ export class Notes {
     return Map.groupBy(this.#open, subjectOf);
   }
 
+  /** The notes of one entity, oldest first. This looks at every note, but decodes none. */
+  of(name: EntityName): readonly Note[] {
+    return this.#open.length === 0 ? [] : this.#open.filter(isAbout(name));
+  }
+
   change({ added, dropped }: NoteChanges): void {
     if (dropped.length > 0) this.#drop(dropped);
     for (const note of added) {
@@ -35,9 +40,14 @@ export class Notes {
     let count = 0;
     while (count < ids.length && open[count]?.id === ids[count]) count += 1;
     if (count === ids.length) this.#open = open.slice(count);
-    else {
+    else if (ids.length > 1) {
       const gone = new Set(ids);
       this.#open = open.filter(({ id }) => !gone.has(id));
+    } else {
+      // An intent ends long before the decisions that are ahead of it.
+      let at = open.length - 1;
+      while (at >= 0 && open[at]!.id !== ids[0]) at -= 1;
+      if (at >= 0) open.splice(at, 1);
     }
   }
 

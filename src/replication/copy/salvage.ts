@@ -7,7 +7,7 @@ import { sameTerm } from "../../model/term.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { addCommit, type Copy } from "./copy.ts";
-import { freeze, withNotes } from "./images.ts";
+import { freeze } from "./images.ts";
 import type { Fork } from "./fork.ts";
 import type { FrozenCopy } from "../keys/frozen-copy.ts";
 import { LogIndex } from "./log-index.ts";
@@ -76,7 +76,8 @@ export class Salvage<E extends ReplicatedEntity<E>> {
       ...this.#forkedNames(),
     ]);
     for (const name of wanted ?? ahead)
-      if (ahead.has(name)) frozen.set(name, withNotes(this.#newest(name, log), notes.get(name)));
+      if (ahead.has(name))
+        frozen.set(name, copy.withNotes(name, this.#newest(name, log), notes.get(name)));
     return frozen;
   }
 

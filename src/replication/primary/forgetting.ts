@@ -31,6 +31,8 @@ export function reap(
   const { writer } = leadership;
   const old: EntityName[] = [];
   const countMax = Math.min(limits.sliceKeys, Math.max(limits.reaped, copy.keys.size / 4));
+  // A partition that has fallen idle would keep the notes that have ended, and their entities.
+  leadership.changeNotes(undefined, now);
   const noted = copy.notes.bySubject;
   const woken = wakeDeleted(copy, deletedBefore, countMax);
   for (const [name, slot] of new Map([...copy.keys.loadCatalog().awake.ended(), ...woken])) {

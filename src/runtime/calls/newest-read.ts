@@ -9,8 +9,8 @@
  * had acknowledged by then. This also holds while owners change, because a majority of the old
  * owners has to learn of the change.
  *
- * A query that refuses does not say how new its state was. Then the primary is asked, under a
- * confirmed term.
+ * A query that refuses does not say how new its state was, and a copy with an intent does not know
+ * whether that has committed. Then the primary is asked, under a confirmed term.
  */
 import { sameBytes } from "../../codec/same-bytes.ts";
 import { noBytes, noop } from "../../model/empty.ts";
@@ -350,7 +350,12 @@ export function emptyReply(id: number, node: NodeId): ReplyMessage {
 }
 
 /** The error codes that come from the query itself rather than from the node that ran it. */
-const refusals: ReadonlySet<string> = new Set([...refusalCodes, "handler_error", "too_large"]);
+const refusals: ReadonlySet<string> = new Set([
+  ...refusalCodes,
+  "handler_error",
+  "too_large",
+  "aborted",
+]);
 
 /** Ignores the answer to a read repair. */
 const unheard: Attempt = { answered: noop, linkLost: noop };

@@ -7,7 +7,7 @@
  */
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
-import { encodeSendNote } from "../../state/encoding/send-note.ts";
+import { encodeSendNote } from "../../state/encoding/notes.ts";
 import type { Entity } from "../../state/entity.ts";
 import { sendBytes, sequenceOfSend, type OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";

@@ -114,6 +114,10 @@ export class RunningHandlers implements Moves {
     if (change < 0) this.#lookIfFree(partition);
   }
 
+  isAwaited(partition: PartitionId): boolean {
+    return this.#askedAt.has(partition);
+  }
+
   #lookIfFree(partition: PartitionId): void {
     if (this.#askedAt.has(partition) && this.#isFree(partition))
       this.#options.timers.defer(() => this.#lookAgain(partition));

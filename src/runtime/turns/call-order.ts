@@ -102,6 +102,14 @@ export class OrderKeeper {
     draft?.recordNote({ ...keyed, path: "", settled: 0, until, digest: 0, outcome });
   }
 
+  /** Holds later calls back again, because one that has run will never take effect. */
+  undone({ request }: Turn): void {
+    const keyed = request.order?.keyed;
+    if (keyed === undefined) return;
+    const name = nameOf(request);
+    this.#notes.set(name, Math.min(this.#noted(name), keyed.number - 1));
+  }
+
   #note(request: TurnRequest, demands = ""): void {
     if (request.order === undefined) return;
     if (this.#notes.size >= notesMin) {

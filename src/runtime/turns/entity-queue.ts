@@ -1,5 +1,6 @@
 /** The turns that wait for one entity in order of arrival, and the locks of transactions on it. */
 import type { EntityName } from "../../model/ids.ts";
+import type { StateCommit } from "../../state/commit.ts";
 import type { KeyLoadShedder } from "./key-load-shedder.ts";
 import type { Lock } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
@@ -12,8 +13,21 @@ export interface Locks<L extends Lock = Lock> {
   expectsWrites: boolean;
   /** Whether an attempt has waited after a sleep, so that the first in line may not be the oldest. */
   hasSleepers: boolean;
+  /** Whether the next lock goes before the first turn, but only once no change waits for the entity. */
+  awaitsLine: boolean;
   /** Is present once a lock has had to wait. */
   shedder: KeyLoadShedder | undefined;
+}
+
+/** The changes of transactions that wait for their outcome, in the order in which they were made. */
+export interface WaitingChanges {
+  readonly places: readonly { readonly commits: readonly StateCommit[] }[];
+  /** Whether the next handler may run on them. */
+  readonly isOpen: boolean;
+  /** Whether one of them is an intent in the entity's ledger. */
+  readonly hasLedgerIntent: boolean;
+  /** Has `goOn` called once the changes that wait now have taken effect, or never will. */
+  afterAll(goOn: () => void): void;
 }
 
 export class EntityQueue {
@@ -22,6 +36,8 @@ export class EntityQueue {
   running: Turn | undefined = undefined;
   /** Is present while transactions hold the entity or wait for it. */
   locks: Locks | undefined = undefined;
+  /** Is present while changes wait for the entity. */
+  line: WaitingChanges | undefined = undefined;
   /** Is present once the root of a transaction has had to wait here. */
   shedder: KeyLoadShedder | undefined = undefined;
   /** How many of the waiting turns run users' code. */
@@ -43,12 +59,22 @@ export class EntityQueue {
 
   /** Whether a turn or a transaction has the entity. */
   get isHeld(): boolean {
-    return this.running !== undefined || (this.locks !== undefined && this.locks.held.length > 0);
+    return (
+      this.running !== undefined || this.line !== undefined || (this.locks?.held.length ?? 0) > 0
+    );
   }
 
-  /** Whether an intent has locked the entity. */
-  get hasIntent(): boolean {
-    return this.locks?.held.some(({ owner }) => owner === undefined) === true;
+  /** Whether the first turn must go on waiting. Users' handlers may run on waiting changes, but no other turns. */
+  get isBlocked(): boolean {
+    if (this.running !== undefined || (this.locks?.held.length ?? 0) > 0) return true;
+    if (this.line === undefined) return false;
+    const mayFollow = this.line.isOpen && this.first?.operation.isInternal === false;
+    return !mayFollow || this.locks?.awaitsLine === true;
+  }
+
+  /** How many turns, locks and changes wait for the entity. */
+  get rivalCount(): number {
+    return this.#all.count + (this.locks?.wanted.length ?? 0) + (this.line?.places.length ?? 0);
   }
 
   /** The lock that holds the entity alone, if there is one. */

@@ -10,6 +10,7 @@ import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { StateCommit } from "../../state/commit.ts";
+import type { NoteChanges } from "../../wire/replication-messages.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 
 /** The storage from which turns read entities and to which they commit changes. */
@@ -52,6 +53,14 @@ export interface Store {
     commits: readonly StateCommit[],
     acks: OwnAcks,
     turn: Confirmed,
+  ): void;
+  /** Like `commitAll`, together with a change to the partition's notes. There must be commits or such a change. */
+  appendWithNotes?(
+    address: EntityAddress,
+    commits: readonly StateCommit[],
+    notes: NoteChanges | undefined,
+    acks: OwnAcks,
+    turn: Confirmed | undefined,
   ): void;
   /** Whether a majority of the entity's owners write to disk. */
   writesDisks(address: EntityAddress): boolean;
@@ -115,7 +124,9 @@ export type Confirmation =
       readonly degraded: boolean;
     }
   /** The turn ran, but its outcome is unknown. */
-  | { readonly type: "indeterminate" };
+  | { readonly type: "indeterminate" }
+  /** The turn has waited behind a transaction or for its own, and will never take effect. */
+  | { readonly type: "undone"; readonly error?: LatticeError };
 
 /** Keeps a partition from moving to another node while handlers run on it. */
 export interface Moves {
@@ -127,6 +138,8 @@ export interface Moves {
   ended(partition: PartitionId, call: object): void;
   /** Records that a running handler has locked a key of the partition, or needs that lock no longer. */
   countLocks(partition: PartitionId, change: 1 | -1): void;
+  /** Whether a move of the partition waits for its handlers and locks. */
+  isAwaited(partition: PartitionId): boolean;
   /**
    * Returns how long a call should wait before retrying, so that it does not delay its partition's
    * move to another node. Returns 0 if it may begin now.

@@ -2,7 +2,6 @@
 import type { OwnAcks } from "../../model/acks.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { StateCommit } from "../../state/commit.ts";
-import type { Draft } from "../../state/draft.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { AskRequest, Calls, Confirmation } from "./ports.ts";
 import type { Prelude } from "./turn-request.ts";
@@ -24,7 +23,7 @@ export interface PartCalls extends Calls {
   /** Is called when the handler's own code has ended. Work that it has left may still go on. */
   handlerEnded(hasReturned: boolean): void;
   /**
-   * Waits for the open calls, and then prepares the turn's commit or confirms what it has read.
+   * Waits for the open calls, and then confirms what the turn has read, unless it is about to commit.
    * @throws the reason why the transaction cannot commit, if it has one
    */
   conclude(isSuccess: boolean): Promise<void>;
@@ -43,14 +42,19 @@ interface Part {
 /** The turn that has begun a transaction, and whose commit decides it. */
 export interface RootPart extends Part {
   readonly isRoot: true;
-  /** Writes the decision, and returns the acknowledgments that it needs. May throw instead. */
-  decide(draft: Draft): OwnAcks;
-  /** Whether every retry of the call waits for a majority and its disks. It is known once it has decided. */
+  /** Returns the acknowledgments that its commit needs. @throws LatticeError if it cannot commit */
+  checkCommit(): OwnAcks;
+  /** Whether every retry of the call waits for a majority and its disks. */
   readonly isRetriedSafely: boolean;
   /** Is called instead of the commit. If it returns false, the turn then commits as usual. */
   commit(own: readonly StateCommit[], acks: OwnAcks): boolean;
-  /** Passes a confirmation on once all keys show the transaction. */
-  confirmed(confirmation: Confirmation, answer: (confirmation: Confirmation) => void): void;
+  /** Is called when the turn has been told the outcome of its commit. */
+  confirmed(confirmation: Confirmation): void;
+  /**
+   * Is called when the turn runs out of time after `commit`. The commit is then `undone`, its outcome
+   * is `unknown`, or it is decided and the turn has got a `later` deadline.
+   */
+  expireCommit(): "undone" | "later" | "unknown";
   /** Is called when the turn runs out of time. Returns an error if its work is to be given up. */
   missedDeadline(): LatticeError | undefined;
   /** Is called when the turn has its outcome, whatever that is. */
@@ -80,8 +84,6 @@ export type LockMode = "none" | "shared" | "exclusive";
 /** A transaction's lock on one key. */
 export interface Lock {
   readonly address: EntityAddress;
-  /** The attempt, or `undefined` once the key stores an intent, which gives way to nobody. */
-  readonly owner: object | undefined;
   readonly mode: LockMode;
   /** Whether it may yet commit what code has written that a deploy has since replaced. */
   readonly hasReplacedCode: boolean;

@@ -67,6 +67,22 @@ export function notServed(turn: Turn): LatticeError {
   return turnError(turn, "unavailable", `this node does not serve the key now; ${nothing}`);
 }
 
+/** Makes a read of several owners go to the primary, because this copy cannot know whether an intent has committed. */
+export function awaitsIntent(turn: Turn): LatticeError {
+  return turnError(turn, "aborted", "a transaction is changing the key");
+}
+
+/** The error for a turn whose commit has waited in vain. */
+export function undone(turn: Turn, cause: LatticeError | undefined): LatticeError {
+  const why =
+    "a node has failed or a key has moved while its transaction, or an earlier one, was committing";
+  return turnError(turn, "unavailable", cause?.message ?? `${why}; ${nothing}, try again`);
+}
+
+export function undecided(turn: Turn): LatticeError {
+  return turnError(turn, "deadline_exceeded", `its transaction did not commit in time; ${nothing}`);
+}
+
 export function moving(turn: Turn, retryAfterMs: number): LatticeError {
   const why = "the key is about to move to another node";
   return turnError(turn, "unavailable", `${why}; ${nothing}`, { retryAfterMs });

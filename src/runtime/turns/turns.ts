@@ -39,7 +39,7 @@ import { OutcomeCounts } from "./outcome-counts.ts";
 import type { Confirmation, Store, TurnOutcome } from "./ports.ts";
 import { endRun } from "./run-ending.ts";
 import { StatelessStore } from "./stateless-store.ts";
-import type { TransactionPart } from "./transaction-part.ts";
+import type { RootPart, TransactionPart } from "./transaction-part.ts";
 import type { TurnEnds } from "./turn-answers.ts";
 import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
@@ -79,6 +79,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #statelessRunner: TurnRunner;
   /** Runs the turns that are called within transactions. It is made on first use. */
   #partRunner: TurnRunner | undefined = undefined;
+  /** Runs the turns that are roots from their beginning. It is made on first use. */
+  #rootRunner: TurnRunner | undefined = undefined;
   readonly #open: OpenTurns;
   #inFlightCount = 0;
   /** Whether new turns must wait, because a turn is running synchronously or turns are paused. */
@@ -124,12 +126,14 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #runnerOf(turn: Turn): TurnRunner {
-    const { isCalledPart } = turn;
-    if (turn.isStateless && (isCalledPart || !needsKey(turn.operation)))
+    const isRoot = turn.part?.isRoot;
+    if (turn.isStateless && (isRoot === false || !needsKey(turn.operation)))
       return this.#statelessRunner;
-    return isCalledPart
-      ? (this.#partRunner ??= this.#runnerOn(this.#hooks.transactor!.store))
-      : this.#runner;
+    if (isRoot === undefined) return this.#runner;
+    const { store, rootStore } = this.#hooks.transactor!;
+    return isRoot
+      ? (this.#rootRunner ??= this.#runnerOn(rootStore))
+      : (this.#partRunner ??= this.#runnerOn(store));
   }
 
   readonly spanBelow = (parent: string): Trace => spanBelow(parent, this.#services);
@@ -170,6 +174,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       address.partition === partition && address.functionName === functionName;
     const locks = this.queues.values().flatMap((queue) => queue.locks?.held ?? []);
     if (locks.some((lock) => isThere(lock.address) && lock.hasReplacedCode)) return true;
+    if (this.#hooks.transactor?.holdsReplacedCode(functionName, partition) === true) return true;
     return this.#open
       .values()
       .some(
@@ -274,10 +279,17 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   confirmed(turn: Turn, confirmation: Confirmation): void {
+    if (confirmation.type === "undone")
+      return this.#undone(turn, failures.undone(turn, confirmation.error));
+    this.#runner.answers.confirmed(turn, confirmation);
     const { part } = turn;
-    const { answers } = this.#runner;
-    if (part?.isRoot === true) part.confirmed(confirmation, answers.confirmed.bind(answers, turn));
-    else answers.confirmed(turn, confirmation);
+    if (part?.isRoot === true) part.confirmed(confirmation);
+  }
+
+  /** Fails a turn that has run, and whose commit will never take effect. */
+  #undone(turn: Turn, error: LatticeError): void {
+    this.#order.undone(turn);
+    if (turn.phase === "confirming") this.settle(turn, failed(error));
   }
 
   /** Ends a turn with an error, unless it has committed or ended already. */
@@ -355,7 +367,18 @@ export class Turns implements TurnWatcher, TurnEnds {
     else if (turn.phase === "running") this.#endOverdue(turn);
     else if (turn.operation.isQuery) {
       this.settle(turn, failed(failures.unstableAnswer(turn, "not confirmed in time")));
-    } else this.settle(turn, failed(failures.unconfirmed(turn)));
+    } else if (turn.part?.isRoot === true) this.#expireCommit(turn, turn.part);
+    else this.settle(turn, failed(failures.unconfirmed(turn)));
+  }
+
+  #expireCommit(turn: Turn, root: RootPart): void {
+    // The caller must hear of an undone commit before its later calls get the key.
+    const resume = this.pause();
+    const fate = root.expireCommit();
+    if (fate === "later") this.#open.watch(turn, this.#now());
+    else if (fate === "undone") this.#undone(turn, failures.undecided(turn));
+    else this.settle(turn, failed(failures.unconfirmed(turn)));
+    resume();
   }
 
   #endOverdue(turn: Turn): void {
@@ -364,7 +387,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     turn.revoke(error);
     // It takes a moment to confirm the failure.
     turn.deadlineAt = this.#now() + limits.deadlineMsDefault;
-    this.#enter(turn, () => this.#runner.fail(turn, turn.refuse(error)));
+    this.#enter(turn, () => this.#runnerOf(turn).fail(turn, turn.refuse(error)));
   }
 
   isConfirming(turn: Turn): void {
@@ -566,7 +589,10 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (this.#hooks.transactor?.lines.hold(turn) === true) return;
     const mayWait = this.queues.size > 0 && turn.isExclusive;
     const queue = mayWait ? this.queues.get(turn.queueName) : undefined;
-    if (queue === undefined || (turn.operation.passesIntents === true && queue.hasIntent)) {
+    if (
+      queue === undefined ||
+      (turn.operation.passesIntents === true && queue.line?.hasLedgerIntent === true)
+    ) {
       this.#beginUnlessMoving(turn, undefined, now);
       if (turn.operation.isQuery && turn.request.series) this.#runSeries(turn, turn.request.series);
       return;
@@ -578,6 +604,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
     queue.push(turn);
     this.#open.watch(turn, this.#now());
+    if (queue.line !== undefined && queue.waitingCount === 1)
+      this.#release(queue, turn.request.address.functionName);
   }
 
   /** Runs the queries that follow `first` in one pass. Only those that cannot run now are scheduled. */
@@ -641,6 +669,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (isUnattended(request)) {
       turn.deadlineAt = Math.min(request.deadlineAt, now + operation.function.settings.deadlineMs);
     }
+    if (queue?.line !== undefined) this.#hooks.transactor!.follow(turn);
     this.meter.begin(turn, now);
     const runner = this.#runnerOf(turn);
     const promise = runner.begin(turn, now);
@@ -740,21 +769,23 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** Lets the next turn or transaction have an entity, unless one holds it. */
   #release(queue: EntityQueue, functionName: string): void {
     this.#review(queue);
-    if (queue.isHeld) return;
+    if (queue.isBlocked) return;
     if (queue.waitingCount > 0) this.#backlog.addReleased(queue, functionName);
     else this.#forget(queue);
   }
 
   #forget(queue: EntityQueue): void {
-    if (this.queues.get(queue.name) === queue) this.queues.delete(queue.name);
+    if (queue.line === undefined && this.queues.get(queue.name) === queue)
+      this.queues.delete(queue.name);
   }
 
   #runQueue(queue: EntityQueue, now: number): void {
     this.#review(queue);
-    if (queue.isHeld) return;
+    if (queue.isBlocked) return;
     if (queue.shedder !== undefined)
       for (const late of queue.shedder.lateRoots(queue, now))
         this.#cutOff(late, this.#shed(late, now));
+    if (queue.line !== undefined && queue.isBlocked) return;
     const turn = queue.shift();
     if (turn === undefined) {
       this.#forget(queue);
@@ -770,11 +801,14 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** Aborts a waiting or running turn. The handler may keep running, but its context is revoked. */
   #cutOff(turn: Turn, error: LatticeError): void {
     if (!turn.beginCutOff()) return;
-    this.queues.get(turn.queueName)?.drop(turn);
+    const queue = this.queues.get(turn.queueName);
+    queue?.drop(turn);
     this.#backlog.remove(turn);
     turn.revoke(error);
     this.settle(turn, failed(error));
     this.#free(turn);
+    // The turn may have kept others from running on the waiting changes.
+    if (queue?.line !== undefined) this.#release(queue, turn.request.address.functionName);
     this.#takeUpIfFree();
   }
 

@@ -1,9 +1,9 @@
 /**
- * The ledger of an entity: what it stores about transactions that are being committed
- * (`features/transactions`). Like the feed, it survives a deletion, and only primaries write it. An
- * entity without such a transaction has none.
+ * The ledger of an entity: what it stores about transactions that are being committed (`commitment`).
+ * Most intents and decisions are notes of the partition instead, and appear here only in backups and
+ * buckets. Like the feed, the ledger survives a deletion, and only primaries write it.
  *
- *     ""         the intent: [attempt, root, incarnation, [writer, sequence, delta]…]
+ *     ""         the intent: [attempt, decider, incarnation, [writer, sequence, delta]…]
  *     <attempt>  a decision to commit: the names of the entities that have its intents
  */
 import type { EntityName, WriterId } from "../../model/ids.ts";
@@ -21,7 +21,7 @@ type Holder = Pick<EntityParts, "name" | "ledgerIfAny">;
 export interface Intent {
   readonly attempt: string;
   /** The entity that decides the transaction. */
-  readonly root: EntityName;
+  readonly decider: EntityName;
   /** The incarnation of the state on which the first commit was made. */
   readonly incarnation: number;
   readonly commits: readonly CommitLike[];
@@ -46,14 +46,14 @@ export function attemptOfIntent({ ledgerIfAny }: Holder): string | undefined {
 export function intentOf({ name: entity, ledgerIfAny }: Holder): Intent | undefined {
   const cell = asCell(ledgerIfAny?.at(intentPath));
   if (cell === undefined) return undefined;
-  const [attempt, root, incarnation, ...stored] = winner(cell).value as IntentTuple;
+  const [attempt, decider, incarnation, ...stored] = winner(cell).value as IntentTuple;
   const commits = stored.map(([writer, sequence, delta]) => ({ entity, writer, sequence, delta }));
-  return { attempt, root, incarnation, commits };
+  return { attempt, decider, incarnation, commits };
 }
 
-export function intentValue({ attempt, root, incarnation, commits }: Intent): Value {
+export function intentValue({ attempt, decider, incarnation, commits }: Intent): Value {
   const stored = commits.map(({ writer, sequence, delta }) => [writer, sequence, delta]);
-  return [attempt, root, incarnation, ...stored];
+  return [attempt, decider, incarnation, ...stored];
 }
 
 /** The committed attempts that an entity still has to tell of, with the entities to tell. */
@@ -71,3 +71,9 @@ export function ledgerChange(of: Holder, writer: WriterId, id: string, value?: V
   if (value === undefined) return { type: "remove", path, seen, floors: [] };
   return { type: "write", path, seen, value };
 }
+
+/**
+ * Marks a commit that may be stored as an intent. It removes that intent from a ledger, and keeps a fork
+ * from building on the commit while that is uncommitted.
+ */
+export const endOfIntent: Operation = { type: "remove", path: intentPath, seen: [], floors: [] };

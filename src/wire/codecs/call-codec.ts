@@ -74,7 +74,7 @@ const logPosition: Field<LogPosition> = {
     return { term, position: from.bytes.varint() };
   },
 };
-const seenPartitions: Field<readonly SeenPosition[]> = list(
+export const seenPartitions: Field<readonly SeenPosition[]> = list(
   struct<SeenPosition>({ partition: varint, mark: logPosition }),
   clientLimits.seenPositionsMax,
 );

@@ -15,6 +15,7 @@ import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
 import { sharedLayouts, tableOf, type Layouts } from "./message-codecs.ts";
 import { readReplication, writeReplication } from "./replication-fields.ts";
+import { readStep, writeStep } from "./step-codec.ts";
 import { functionsFields, partitionsMax } from "./table-fields.ts";
 
 const livesMax = 65_536;
@@ -42,6 +43,7 @@ export const nodeCodecs = tableOf({
     grants: list(struct({ partition: varint, term: varint }), partitionsMax),
   },
   replication: { write: writeReplication, read: readReplication },
+  step: { write: writeStep, read: readStep },
   functions: functionsFields,
   primaries: { entries: list(struct(leadFields), partitionsMax) },
 } satisfies Layouts);

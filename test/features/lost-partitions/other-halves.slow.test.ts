@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { committedEntity } from "../../simulation/judges/committed-entity.ts";
 import { claimIdOf } from "../../../src/features/unique/claims.ts";
 import { Entity } from "../../../src/state/entity.ts";
-import { intentOf } from "../../../src/state/envelope/ledger.ts";
+import { keysWithIntents } from "../transactions/stall.ts";
 import { recoveries, setUp, victims, type wallet } from "./site.ts";
 
 for (const [afterMs, wasDelivered] of [
@@ -138,7 +138,7 @@ for (const { way, hasBucket } of recoveries)
     for (const [at, key] of lost.entries())
       (at % 2 ? pay(key, kept[at]!) : pay(kept[at]!, key)).catch(() => undefined);
     const hasIntent = (key: string) =>
-      intentOf(committedEntity(bank.cluster.running(), `wallet/${key}`) ?? Entity.create(""));
+      bank.cluster.running().flatMap(keysWithIntents).includes(`wallet/${key}`);
     const isLocked = () => kept.some((key, at) => at % 2 === 1 && hasIntent(key));
     await time.run({ untilAt: time.now + 1_000, condition: isLocked });
     assert.ok(isLocked());

@@ -3,28 +3,26 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, transaction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
-import type { Coordinator } from "../../../src/features/transactions/coordinator.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { slowTest } from "../../support/is-thorough.ts";
 import { restoreCut, takeBackup } from "./backups.ts";
 import { code, openSeats, seat, type Context, type desk } from "./seats.ts";
-import { stall } from "./stall.ts";
+import { coordinatorOf, intercept, keysWithIntents, stall } from "./stall.ts";
 import { openWallets, outcomeOf } from "./wallets.ts";
 
 async function open(options: Parameters<typeof openSeats>[1] = {}) {
   const seats = await openSeats(3, options);
   const tag = seats.keyOn("a", "{t", "}");
   const [root, home, far] = [`${tag}root`, `${tag}home`, seats.keyOn("b")];
-  const branchesOn = (id: string) =>
-    (seats.node(id).parts.hooks.transactor as Coordinator).branches;
+  const branchesOn = (id: string) => coordinatorOf(seats.node(id)).branches;
   const addAll = async (ctx: Context): Promise<void> => {
     for (const key of [home, far, home]) await ctx.get(seat, key).add(1);
   };
   /** Makes the far key take half a second to prepare. */
   const slowDown = (): void => {
-    const branches = branchesOn("b");
-    const prepare = branches.prepare.bind(branches);
-    branches.prepare = (preparation) => prepare(preparation).finally(() => seats.time.sleep(500));
+    intercept(seats.node("b"), ({ type }, send) =>
+      type === "prepared" ? void seats.time.sleep(500).then(send) : send(),
+    );
   };
   const begin = (body: (ctx: Context) => unknown) => seats.get(root, "a").atomically(code(body));
   return { ...seats, tag, root, home, far, branchesOn, addAll, slowDown, begin };
@@ -39,7 +37,7 @@ for (const [step, expected] of [
     const { run, cluster, ids, home, far } = seats;
     await run(stall(cluster.running(), step, () => seats.begin(seats.addAll)));
     assert.deepEqual(
-      ids.map((id) => seats.branchesOn(id).intents.count),
+      ids.map((id) => keysWithIntents(seats.node(id)).length),
       [0, 1, 0],
     );
     const target = await openSeats(1, { partitionCount: 8 });

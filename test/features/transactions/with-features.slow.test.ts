@@ -163,6 +163,7 @@ for (const nodes of [1, 3]) {
     const { run } = await open(nodes);
     await assert.rejects(run("greet ann", "refuse"), /on purpose/);
     await run("greet bob", "greet cy");
+    await run("pause a");
     assert.deepEqual(effects.splice(0).sort(), ["bob", "cy"]);
   });
 

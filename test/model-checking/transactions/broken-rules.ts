@@ -9,6 +9,8 @@ interface BrokenRule extends Proof {
   readonly programCount?: number;
   /** Whether the transactions are those that call a key of their root's partition. */
   readonly hasHomeKeys?: boolean;
+  /** Whether they are those whose locks end with their handlers. */
+  readonly hasLines?: boolean;
   /** The handlers that take part, if the trace is one of the model of locks. */
   readonly scenario?: Scenario;
 }
@@ -135,10 +137,62 @@ export const brokenRules: Readonly<Record<string, BrokenRule>> = {
     promise: "X1",
     trace: "go 0; go 0; go 0; go 0; go 0; go 0; go 0; go 0; forget 0",
   },
-  answersBeforeApplying: {
-    fault: "the caller is answered before all keys have applied the decision",
-    promise: "X4",
-    trace: "go 0; go 0; go 0; go 0; go 0; go 0; go 0; go 0",
+  passesInLine: {
+    fault: "a change is stored or decided before those that it has built on",
+    promise: "X2",
+    hasLines: true,
+    programCount: 4,
+    trace: "go 0; go 0; go 0; failover 0; go 2; go 2; go 2; go 2; go 2",
+  },
+  undoSparesPlaces: {
+    fault: "a change is undone without those behind it in its line",
+    promise: "X2",
+    hasLines: true,
+    programCount: 4,
+    trace: "go 1; go 1; cut 0 1",
+  },
+  undoSparesLocks: {
+    fault: "a handler goes on although a change that it has seen was undone",
+    promise: "X2",
+    hasLines: true,
+    programCount: 4,
+    trace: "cut 0; go 0; go 0 1",
+  },
+  validatesInLine: {
+    fault: "a read counts while a change that it has seen still waits",
+    promise: "X2",
+    hasLines: true,
+    programCount: 4,
+    trace: "go 1; go 1; go 1; cut 2 1; go 1 1; go 3; go 1; go 3; go 3 1",
+  },
+  queriesPassLines: {
+    fault: "a query reads a key for which a change waits",
+    promise: "X2",
+    hasLines: true,
+    programCount: 4,
+    trace: "go 2; drop 1; go 2; go 2; go 3; go 3; go 3; go 3; write 0; read 2",
+  },
+  searchesPassLines: {
+    fault: "a search reads a key for which a change waits",
+    promise: "X5",
+    hasLines: true,
+    programCount: 4,
+    trace:
+      "go 0; go 0; go 1; go 0; go 0; go 0 1; cut 1; go 0; go 1; go 1; go 1 1; go 1 1; go 1; go 1; go 1; search 0",
+  },
+  answersFromLine: {
+    fault: "a retry is answered from a call record that still waits in a line",
+    promise: "X1",
+    hasLines: true,
+    programCount: 4,
+    trace: "cut 0; go 0; go 0 1",
+  },
+  decidesBeforeRootIsSafe: {
+    fault: "a called key decides before the root's intent is safe",
+    promise: "X1",
+    hasLines: true,
+    programCount: 4,
+    trace: "go 0; cut 2; go 1 1",
   },
   answersInMemory: {
     fault: "a transaction that changes only its root is answered before that is on disk",

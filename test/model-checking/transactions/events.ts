@@ -1,11 +1,13 @@
 /** All that can happen to a key besides the steps of attempts: plain calls, resolving, and faults. */
 import type { Event } from "../exploration/machine.ts";
 import type { Switches } from "../exploration/model.ts";
-import { goOn, isDelivered, isRunning, retry } from "./attempts.ts";
+import { goOn, isRunning } from "./attempts.ts";
+import { isDelivered, retry } from "./steps.ts";
 import {
   append,
   callOf,
   confirm,
+  deciderOf,
   intentKeysOf,
   keysBeside,
   newest,
@@ -14,6 +16,7 @@ import {
   termOf,
   tipOf,
   transactionOf,
+  undo,
   type Attempt,
   type World,
 } from "./world.ts";
@@ -28,7 +31,10 @@ const steps: Readonly<Record<string, Step>> = {
     const key = world.keys[at]!;
     const primary = key.primaries.at(-1)!;
     const { intent, writes } = tipOf(primary);
-    if (primary.locks.length > 0 || (intent !== null && !broken["intentsLockNothing"]))
+    if (
+      primary.locks.length + primary.line.length > 0 ||
+      (intent !== null && !broken["intentsLockNothing"])
+    )
       return false;
     const call = callOf(world, `W${world.calls.length}`);
     append(primary, { writes: [...writes, call.name] });
@@ -40,7 +46,9 @@ const steps: Readonly<Record<string, Step>> = {
     const key = world.keys[at]!;
     const { intent, writes } = newest(key);
     if (intent !== null && !broken["queriesPassIntents"]) return false;
-    if (key.primaries.at(-1)!.locks.some(({ holdsQueries }) => holdsQueries)) return false;
+    const { locks, line } = key.primaries.at(-1)!;
+    if (locks.some(({ holdsQueries }) => holdsQueries)) return false;
+    if (line.length > 0 && !broken["queriesPassLines"]) return false;
     const call = callOf(world, `R${world.calls.length}`);
     Object.assign(call, {
       isAnswered: true,
@@ -53,7 +61,7 @@ const steps: Readonly<Record<string, Step>> = {
   /** A search reads only committed state, so it waits for what a transaction may still change. */
   search(world, broken, at) {
     const key = world.keys[at]!;
-    const { log, locks } = key.primaries.at(-1)!;
+    const { log, locks, line } = key.primaries.at(-1)!;
     const { intent, writes: found } = log[key.committed - 1]!;
     const isUnconfirmed = newest(key)
       .writes.slice(found.length)
@@ -61,6 +69,7 @@ const steps: Readonly<Record<string, Step>> = {
     if (intent !== null && !broken["searchesPassIntents"]) return false;
     if (locks.some(({ holdsQueries }) => holdsQueries) && !broken["searchesPassRoots"])
       return false;
+    if (line.length > 0 && !broken["searchesPassLines"]) return false;
     if (isUnconfirmed && !broken["searchesPassUnconfirmed"]) return false;
     world.searches.push({ key: at, term: termOf(key), follows: [...world.released], found });
     return true;
@@ -75,12 +84,14 @@ const steps: Readonly<Record<string, Step>> = {
       .filter((each) => intentKeysOf(world.programs[transactionOf(each)]!).includes(at))
       .find((each) => !world.applied.includes(`${each} ${at}`));
     if (attempt === undefined || term < 0) return false;
-    const root = world.keys[world.programs[transactionOf(attempt)]!.keys[0]!]!;
+    const root = world.keys[deciderOf(world.programs[transactionOf(attempt)]!)]!;
     confirm(root, termOf(root), !broken["decisionsInMemory"]);
-    const { intent, writes } = tipOf(key.primaries[term]!);
-    if (intent === attempt)
-      append(key.primaries[term]!, { intent: null, writes: [...writes, `T${attempt}`] });
-    else if (confirm(key, term, !broken["appliesInMemory"]) || broken["deposedConfirms"])
+    const primary = key.primaries[term]!;
+    const { intent, writes } = tipOf(primary);
+    if (intent === attempt) {
+      append(primary, { intent: null, writes: [...writes, `T${attempt}`] });
+      primary.line = primary.line.filter((one) => one !== attempt);
+    } else if (confirm(key, term, !broken["appliesInMemory"]) || broken["deposedConfirms"])
       world.applied.push(`${attempt} ${at}`);
     return true;
   },
@@ -95,7 +106,7 @@ const steps: Readonly<Record<string, Step>> = {
   ask(world, broken, at, age) {
     const { intent } = newest(world.keys[at]!);
     if (intent === null || world.nevers.includes(intent) || broken["neverAsks"]) return false;
-    const root = world.keys[world.programs[transactionOf(intent)]!.keys[0]!]!;
+    const root = world.keys[deciderOf(world.programs[transactionOf(intent)]!)]!;
     const term = termOf(root) - age;
     if (term < 0 || tipOf(root.primaries[term]!).decisions.includes(intent)) return false;
     if (isRunning(world, intent, term) && !broken["guessesFromTimeout"]) return false;
@@ -104,22 +115,26 @@ const steps: Readonly<Record<string, Step>> = {
     return true;
   },
 
-  hear({ keys, nevers }, _, at) {
+  hear({ keys, nevers }, broken, at) {
     const { intent } = newest(keys[at]!);
     if (intent === null || !nevers.includes(intent)) return false;
     append(keys[at]!.primaries.at(-1)!, { intent: null });
+    undo(keys[at]!.primaries.at(-1)!, intent, broken);
     return true;
   },
 
-  /** A primary gives up its locks, because it cannot reach their coordinators. */
-  drop({ keys }, _, at) {
-    return keys[at]!.primaries.at(-1)!.locks.splice(0).length > 0;
+  /** A primary gives up its locks and the places that it has not stored, because it cannot reach their coordinators. */
+  drop({ keys }, broken, at) {
+    const primary = keys[at]!.primaries.at(-1)!;
+    const first = primary.line.find((attempt) => attempt !== tipOf(primary).intent);
+    if (first !== undefined) undo(primary, first, broken);
+    return first !== undefined || primary.locks.splice(0).length > 0;
   },
 
   /** The coordinator of a transaction dies, and its client calls again. */
-  crash(world, _, at) {
+  crash(world, broken, at) {
     if (world.calls.some(({ name, isAnswered }) => name === `T${at}` && isAnswered)) return false;
-    retry(world, world.runs[at]!);
+    retry(world, world.runs[at]!, broken);
     return true;
   },
 

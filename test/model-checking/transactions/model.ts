@@ -43,6 +43,17 @@ const acksPrograms: readonly Program[] = [
   { keys: [3, 1, 0], written: [] },
 ];
 
+/**
+ * The locks of these end with their handlers. Two pay key 0, which decides for them. A third is paid from
+ * key 0 and decides itself, and a fourth reads key 0 and changes another.
+ */
+const linePrograms: readonly Program[] = [
+  { keys: [1, 0], written: [1, 0], decider: 0 },
+  { keys: [2, 0, 1], written: [2, 0], decider: 0 },
+  { keys: [1, 0], written: [1, 0], decider: 1 },
+  { keys: [2, 0], written: [2], decider: 2 },
+];
+
 function machineOf(all: readonly Program[], count: number, broken: Switches): Machine<World> {
   return {
     bounds: { count, broken },
@@ -93,10 +104,10 @@ export const transactionModel: Model = {
   ),
   promiseOf: (name) => brokenRules[name]!.promise,
   prove: (name) => {
-    const { programCount = 3, hasHomeKeys, scenario, ...proof } = brokenRules[name]!;
+    const { programCount = 3, hasHomeKeys, hasLines, scenario, ...proof } = brokenRules[name]!;
     if (scenario !== undefined)
       return holds(proof, lockMachineOf(scenario, {}), lockMachineOf(scenario, { [name]: true }));
-    const all = hasHomeKeys ? homePrograms : programs;
+    const all = hasLines ? linePrograms : hasHomeKeys ? homePrograms : programs;
     return holds(
       proof,
       machineOf(all, programCount, {}),
@@ -124,6 +135,10 @@ export const transactionModel: Model = {
       { go: 48, write: 4, read: 6, deliver: 8, forget: 4, ask: 4, hear: 4 },
       acksPrograms,
     ),
+    lines: profileOf(
+      { go: 48, write: 3, read: 8, search: 4, deliver: 8, forget: 4, ask: 8, hear: 8, drop: 2 },
+      linePrograms,
+    ),
     locks: lockProfile,
   },
   searches: {
@@ -134,6 +149,8 @@ export const transactionModel: Model = {
     homeFaults: searchOf(1, { go: 14, failover: 1, cut: 1 }, homePrograms),
     homeCalls: searchOf(1, { go: 12, write: 1, read: 1, search: 1 }, homePrograms),
     acks: searchOf(1, { go: 10, write: 1, cut: 1 }, acksPrograms),
+    followers: searchOf(2, { go: 18, drop: 1 }, linePrograms),
+    deciders: searchOf(1, { go: 12, crash: 1, failover: 1, cut: 1 }, linePrograms),
     wounds: lockSearchOf(scenarios.wounds, 2),
     queues: lockSearchOf(scenarios.queues, 3),
     timeouts: lockSearchOf(scenarios.timeouts, 1),

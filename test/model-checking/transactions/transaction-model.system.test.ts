@@ -7,5 +7,6 @@ testModel(transactionModel, {
   hunts: [
     { mutant: "validatesFirst", profile: "calls", promise: "X2", walks: 2_000 },
     { mutant: "intentsInMemory", profile: "faults", promise: "X1", walks: 2_000 },
+    { mutant: "undoSparesLocks", profile: "lines", promise: "X2", walks: 2_000 },
   ],
 });

@@ -5,6 +5,8 @@
  * confirm nothing. Every write appends its name to a list, so a read shows the order of all writes.
  */
 
+import type { Switches } from "../exploration/model.ts";
+
 export interface State {
   /** At a transaction's root, its name in this list is also the record of its call. */
   readonly writes: readonly string[];
@@ -19,6 +21,8 @@ export interface Primary {
   readonly log: State[];
   /** The locks in this primary's memory. */
   locks: { attempt: Attempt; isExclusive: boolean; holdsQueries: boolean }[];
+  /** The attempts whose changes wait for the key, also only in memory. The first may have stored its intent. */
+  line: Attempt[];
 }
 
 export interface Key {
@@ -39,6 +43,8 @@ export interface Program {
   readonly written: readonly number[];
   /** Whether it has no wrapper and changes only its root's partition, and so waits for no disk. */
   readonly followsAcks?: boolean;
+  /** The key that decides, if the program's locks end with its handler. Otherwise they last, and the root decides. */
+  readonly decider?: number;
 }
 
 export interface Run {
@@ -90,7 +96,7 @@ export function begin(programs: readonly Program[]): World {
   const empty: State = { writes: [], intent: null, decisions: [] };
   const length = programs.some((program) => program.keys.includes(3)) ? 4 : 3;
   const keys = Array.from({ length }, () => ({
-    primaries: [{ log: [empty], locks: [] }],
+    primaries: [{ log: [empty], locks: [], line: [] }],
     committed: 1,
     synced: [empty],
     syncedTerm: 0,
@@ -132,9 +138,19 @@ export function homeKeysOf({ keys: [root, ...called] }: Program): number[] {
   return called.filter((at) => partitionOf(at) === partitionOf(root!));
 }
 
+export const deciderOf = ({ keys, decider }: Program): number => decider ?? keys[0]!;
+
 /** The keys in which a program stores an intent. */
-export function intentKeysOf({ keys, written }: Program): number[] {
-  return written.filter((at) => partitionOf(at) !== partitionOf(keys[0]!));
+export function intentKeysOf(program: Program): number[] {
+  return program.written.filter((at) => partitionOf(at) !== partitionOf(deciderOf(program)));
+}
+
+/** Removes an attempt's place from a line, and with it the places and locks that have built on it. */
+export function undo(primary: Primary, attempt: Attempt, broken: Switches): void {
+  const at = primary.line.indexOf(attempt);
+  if (at < 0) return;
+  primary.line.splice(at, broken["undoSparesPlaces"] ? 1 : Infinity);
+  if (!broken["undoSparesLocks"]) primary.locks = [];
 }
 
 /** Makes the logs of two keys act as one. What an event has appended to them takes one position. */
@@ -148,7 +164,7 @@ export function shareLog(key: Key, other: Key): void {
 }
 
 export function takeOver(key: Key, log: readonly State[]): void {
-  key.primaries.push({ log: [...log], locks: [] });
+  key.primaries.push({ log: [...log], locks: [], line: [] });
   key.committed = log.length;
 }
 

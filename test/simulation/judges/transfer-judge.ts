@@ -80,7 +80,7 @@ export function keyWithLedger(nodes: Nodes): string | undefined {
 
 function judgeLedgers(nodes: Nodes, where: string, violations: Violations): void {
   const isLocked = (name: string): boolean =>
-    nodes.some(({ parts }) => parts.turns.queues.get(name)?.exclusiveLock !== undefined);
+    nodes.some(({ parts }) => parts.turns.queues.get(name)?.isHeld === true);
   const name = keyWithLedger(nodes) ?? names.find(isLocked);
   violations.check("X4", name === undefined, () => `${where}, ${name!} has a ledger or a lock`);
 }

@@ -3,7 +3,6 @@ import { LatticeError } from "../../../src/model/error.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
-import { intentOf } from "../../../src/state/envelope/ledger.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { Violations } from "../judges/invariants.ts";
@@ -25,9 +24,12 @@ const mistakes: readonly string[] = ["handler_error", "invalid_argument", "inter
 const rareWays = ["send", "send", "emit", "emit", "flip", "flip", "flip", "renew"] as const;
 const successLimitMs = 30_000;
 const burstSize = 4;
+/** The share of the bursts whose calls all want one purse, so that they run on each other's waiting changes. */
+const hotShare = 0.4;
+const hotBurstSize = 7;
 /** The share of the aimed faults that get a burst. A transaction costs as much as ten plain calls. */
 const ambushShare = 0.2;
-/** The share of the stored intents and decisions at which a primary is struck: theirs or the root's. */
+/** The share of the stored intents and decisions at which a primary is struck: theirs, or that of any purse. */
 const struckShare = 0.06;
 
 export class TransferCalls {
@@ -62,8 +64,10 @@ export class TransferCalls {
   }
 
   burst(withinMs = 12 * this.#scenario.latencyMs): void {
-    for (let i = 0; this.#client !== undefined && i < burstSize; i++)
-      this.#cluster.time.timers.after(this.#random() * withinMs, () => this.#callAnywhere());
+    const hot = this.#random() < hotShare ? this.#pick(purseKeys) : undefined;
+    const count = hot === undefined ? burstSize : hotBurstSize;
+    for (let i = 0; this.#client !== undefined && i < count; i++)
+      this.#cluster.time.timers.after(this.#random() * withinMs, () => this.#callAnywhere(hot));
   }
 
   ambush(withinMs: number): void {
@@ -89,40 +93,43 @@ export class TransferCalls {
   }
 
   /** A client outlives a coordinator and retries. A node may be cut off together with a primary. */
-  #callAnywhere(): void {
+  #callAnywhere(hot: string | undefined): void {
     if (this.#client === undefined) return;
     const nodes = [...this.#cluster.lives.values()].flatMap(({ state, node }) =>
       state === "up" && node?.isReady === true ? node : [],
     );
     for (const node of nodes) this.#aimAtCommits(node);
-    void this.#call(this.#pick([this.#client, this.#client, ...nodes]));
+    void this.#call(this.#pick([this.#client, this.#client, ...nodes]), undefined, hot);
   }
 
   /** A commit takes a few trips, so faults at random times would hardly ever meet one. */
   #aimAtCommits(node: LatticeNode): void {
     if (this.#hooked.has(node)) return;
     this.#hooked.add(node);
-    const { hooks, partitions } = node.parts;
-    hooks.onCommit.push((_, { name, ledgerIfAny }, cause) => {
-      if (cause !== "commit" || ledgerIfAny === undefined || this.#random() >= struckShare) return;
-      const root = intentOf({ name, ledgerIfAny })?.root ?? name;
+    const { store } = node.parts.turnServices;
+    const append = store.appendWithNotes!.bind(store);
+    store.appendWithNotes = (address, ...rest) => {
+      append(address, ...rest);
+      if (this.#random() >= struckShare) return;
+      const other = node.parts.partitions.partitionOf(`purse/${this.#pick(purseKeys)}`);
       this.#cluster.time.timers.after(this.#random() * 3 * this.#scenario.latencyMs, () =>
-        this.#faults!.depose(partitions.partitionOf(this.#pick([name, root]))),
+        this.#faults!.depose(this.#pick([address.partition, address.partition, other])),
       );
-    });
+    };
   }
 
   /** Resolves with the failure of the call, unless that was planned. */
   async #call(
     caller: Caller,
     timeoutMs = this.#scenario.callTimeoutMs,
+    hot?: string,
   ): Promise<LatticeError | undefined> {
     const id = `t${this.records.length + 1}`;
     const from = ++this.#tick;
     const record: Transfer = { id, from, to: Infinity, answer: "unknown", writes: [], reads: [] };
     this.records.push(record);
     try {
-      record.reads = await this.#send(caller, record, { timeoutMs });
+      record.reads = await this.#send(caller, record, { timeoutMs }, hot);
     } catch (error) {
       if (!(error instanceof LatticeError) || mistakes.includes(error.code)) throw error;
       const reads = readsOfRefusal(error);
@@ -139,8 +146,10 @@ export class TransferCalls {
     caller: Caller,
     record: Transfer,
     options: { timeoutMs: number },
+    hot: string | undefined,
   ): Promise<readonly Read[]> {
-    const [key, dice] = [this.#pick(purseKeys), this.#random()];
+    const [drawn, dice] = [this.#pick(purseKeys), this.#random()];
+    const key = hot !== undefined && this.#random() < 0.35 ? hot : drawn;
     const purse = caller.get<Defined["purse"]>("purse", key).with(options);
     const broker = caller.get<Defined["broker"]>("broker", key).with(options);
     const others = purseKeys.filter((other) => other !== key);
@@ -151,7 +160,10 @@ export class TransferCalls {
     if (dice < 0.12) return purse.with({ readFrom: "linearizable" }).read();
     if (dice < 0.2) return purse.audit(others.filter((_, at) => at === 0 || this.#random() < 0.4));
     if (dice < 0.27) return broker.audit(others);
-    const step = this.#step(record.id, key, others, 1 + randomBelow(this.#random, 3));
+    const step =
+      hot === undefined
+        ? this.#step(record.id, key, others, 1 + randomBelow(this.#random, 3))
+        : this.#step(record.id, key, key === hot ? others : [hot], 1);
     if (dice < 0.42)
       return purse.plainly(orderOf({ ...step, way: "write", calls: [], refuses: false }));
     if (dice < 0.6) return broker.atomically(orderOf({ ...step, way: "read" }));

@@ -33,7 +33,7 @@ export async function readSettled(
   name: EntityName,
 ): Promise<Entity | undefined> {
   const stored = await readKey(own, instant, partitions.partitionOf(name), name);
-  const root = stored && intentOf(stored)?.root;
+  const root = stored && intentOf(stored)?.decider;
   if (root === undefined) return stored;
   return settled(stored!, await readKey(archive, instant, partitions.partitionOf(root), root));
 }

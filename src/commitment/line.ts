@@ -1,0 +1,139 @@
+/**
+ * The changes that wait for a key, in the order in which they were made. Each may build on those ahead
+ * of it, so it leaves after them, and is undone with them (rule T13).
+ */
+import type { StateCommit } from "../state/commit.ts";
+import type { Entity } from "../state/entity.ts";
+import type { Key } from "./ports.ts";
+import type { Share } from "./share.ts";
+
+/** Nothing builds on a longer line, so that a fault undoes a bounded amount of work. */
+const placesMax = 256;
+/** The line's state is made anew after this many places, because it never forgets old call records. */
+const shownMax = 64;
+
+/** The state that a key had when a change was made on it. */
+export interface Basis {
+  readonly incarnation: number;
+  /** The last sequence number of the primary's writer. */
+  readonly sequence: number;
+}
+
+/** What one attempt does to one key. A place without commits only holds back an answer. */
+export class Place implements Basis {
+  readonly share: Share;
+  readonly line: Line;
+  /** Rises from one place of a line to the next. */
+  readonly number: number;
+  readonly incarnation: number;
+  readonly sequence: number;
+  commits: readonly StateCommit[];
+  /** Whether the commits will be appended as they are, so that a later handler may run on them. */
+  isFirm: boolean;
+  /** What the node around keeps about the place. */
+  owner: unknown = undefined;
+
+  constructor(share: Share, line: Line, basis: Basis, commits: Place["commits"], isFirm: boolean) {
+    this.share = share;
+    this.line = line;
+    this.number = ++line.addedCount;
+    this.incarnation = basis.incarnation;
+    this.sequence = basis.sequence;
+    this.commits = commits;
+    this.isFirm = isFirm;
+  }
+}
+
+export class Line {
+  readonly key: Key;
+  readonly places: Place[] = [];
+  /** Whether the first place has waited so long that others had better wait for their locks. */
+  isStuck = false;
+  addedCount = 0;
+  /** What waits until the places up to some number have left. */
+  #waiting: { readonly number: number; readonly goOn: () => void }[] | undefined = undefined;
+  /** The state after the first `#shownCount` places, once a handler has needed it. */
+  #shown: Entity | undefined = undefined;
+  #shownCount = 0;
+  #appliedCount = 0;
+
+  constructor(key: Key) {
+    this.key = key;
+  }
+
+  /** Whether all places are firm. Nothing builds on one that is not, so that would be the last. */
+  get isFirm(): boolean {
+    return this.places.at(-1)?.isFirm !== false;
+  }
+
+  /** Whether the key has an intent in its ledger. */
+  get hasLedgerIntent(): boolean {
+    return this.places.some(({ share }) => share.isStored && share.noteIds.length === 0);
+  }
+
+  /** Whether the next handler may run on the waiting changes. */
+  get isOpen(): boolean {
+    return !this.isStuck && this.places.length < placesMax && this.isFirm;
+  }
+
+  /** Returns a new copy of the key with the waiting changes up to a place. */
+  stateAt(place: Place, newest: Entity): Entity {
+    const state = newest.clone();
+    for (const { commits, number } of this.places)
+      if (number <= place.number) for (const commit of commits) state.apply(commit);
+    return state;
+  }
+
+  /**
+   * Returns the key with all waiting changes. The result changes when this is called for a later place.
+   * @param newest the key's state in the log
+   */
+  stateOn(newest: Entity): Entity {
+    const { places } = this;
+    const isOld = this.#appliedCount > shownMax + places.length && this.#shownCount < places.length;
+    if (this.#shown === undefined || isOld) {
+      this.#shown = newest.clone();
+      this.#shownCount = this.#appliedCount = 0;
+    }
+    for (; this.#shownCount < places.length; this.#shownCount++, this.#appliedCount++)
+      for (const commit of places[this.#shownCount]!.commits) this.#shown.apply(commit);
+    return this.#shown;
+  }
+
+  /** Has `goOn` called once the places that are in the line now have left it. */
+  afterAll(goOn: () => void): void {
+    (this.#waiting ??= []).push({ number: this.addedCount, goOn });
+  }
+
+  /** Has `goOn` called once a place is the first, or has left. */
+  before({ number }: Place, goOn: () => void): void {
+    (this.#waiting ??= []).push({ number: number - 1, goOn });
+  }
+
+  /** Passes on what has waited for the places that have left. */
+  wake(queue: { push(goOn: () => void): void }): void {
+    const waiting = this.#waiting;
+    if (waiting === undefined) return;
+    const first = this.places[0]?.number ?? Infinity;
+    const left = waiting.filter(({ number }) => number >= first);
+    this.#waiting = left.length > 0 ? left : undefined;
+    for (const { number, goOn } of waiting) if (number < first) queue.push(goOn);
+  }
+
+  /** Removes the first place, whose commits have been appended. */
+  shift(): void {
+    this.places.shift();
+    this.isStuck = false;
+    if (this.#shownCount > 0) this.#shownCount -= 1;
+    else this.#shown = undefined;
+  }
+
+  /** Removes any place, whose commits will never be appended as they are. */
+  remove(place: Place): void {
+    const at = this.places.indexOf(place);
+    this.places.splice(at, 1);
+    if (at === 0) this.isStuck = false;
+    this.#shown = undefined;
+    this.#shownCount = 0;
+  }
+}
