@@ -16,7 +16,7 @@ import { Entity } from "../../state/entity.ts";
 import { versionOf } from "../../state/envelope/code-version.ts";
 import { noop } from "../../model/empty.ts";
 import { migrationFeature } from "../migration/feature.ts";
-import { confirmPrimary, mayShowAtOnce } from "../watch/confirm-primary.ts";
+import { confirmKey, mayShowAtOnce } from "../watch/confirm-primary.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import { emptyReply } from "../../runtime/calls/newest-read.ts";
 import {
@@ -155,10 +155,9 @@ export class DocumentServer {
     origin: Origin,
     migrating: Promise<void> | undefined,
   ): CallUnderWay | undefined {
-    const { functionName, partition } = address;
-    const isCurrent = mayShowAtOnce(this.#runtime, functionName, partition);
+    const isCurrent = mayShowAtOnce(this.#runtime, address);
     if (isCurrent && migrating === undefined) return undefined;
-    const confirming = isCurrent || confirmPrimary(this.#runtime, partition);
+    const confirming = isCurrent || confirmKey(this.#runtime, address);
     void Promise.resolve(migrating).then(async () => {
       if (await confirming) this.serve(call, address, origin, true);
       else this.#answer(call, origin, noMajority(address));

@@ -1,10 +1,11 @@
 /**
  * The changes of transactions that this node's committed state does not show yet, although other calls
- * may already follow from them. Searches read only committed state, so they wait for these (rule T9).
+ * may already follow from them. Searches and watches read only committed state, so they wait for these (rule T9).
  *
  *     it takes a place in its key's line ─▶ its commits are appended ─▶ they are confirmed
  */
 import type { Place } from "../../commitment/line.ts";
+import type { Key } from "../../commitment/ports.ts";
 import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
@@ -106,10 +107,21 @@ export class OpenChanges {
 
   /** Returns the changes to the keys of a function that are open now. */
   of(functionName: string): readonly OpenChange[] {
+    return this.where((name) => name.startsWith(functionName) && name[functionName.length] === "/");
+  }
+
+  /** Returns the changes that are open now to those keys for which `isWanted` holds. */
+  where(isWanted: (name: EntityName) => boolean): readonly OpenChange[] {
     if (this.#byKey.size === 0) return none;
-    const isOfFunction = ({ name }: OpenChange): boolean =>
-      name.startsWith(functionName) && name[functionName.length] === "/";
-    return this.#byKey.values().flat().filter(isOfFunction);
+    return this.#byKey.values().flatMap((all) => (isWanted(all[0]!.name) ? all : none));
+  }
+
+  /** Returns the changes to a key that are open now. */
+  ofKey({ name, partition }: Key): readonly OpenChange[] {
+    const entity =
+      this.#unchecked.has(partition) && this.#partitions.replica(partition)?.glance(name);
+    if (entity) this.committed(partition, entity);
+    return this.#byKey.get(name)?.slice() ?? none;
   }
 
   /** Whether a partition has changed since `epoch`, so that it may have other changes than were known then. */
@@ -125,6 +137,7 @@ export class OpenChanges {
 
   /** Resolves when all these changes have ended, or after a time. */
   whenOver(changes: readonly OpenChange[], maxMs: number): Promise<void> {
+    if (changes.length === 0) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = this.#scheduler.after(maxMs, resolve);
       void Promise.all(changes.map(({ over }) => over)).then(() => {
@@ -241,7 +254,7 @@ export class OpenChanges {
   }
 }
 
-/** Searches and transactions share this feature, so it comes before both. Transactions tell it of commits. */
+/** Watches, searches and transactions share this feature, so it comes before them. Transactions tell it of commits. */
 export const openChangesFeature = (runtime: Runtime) => {
   const changes = new OpenChanges(runtime);
   return {

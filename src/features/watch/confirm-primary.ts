@@ -1,7 +1,10 @@
-/** Makes sure that this node has seen every answered commit of a partition. */
+/** Makes sure that this node has seen every answered commit of a partition, or of a key. */
 import { isFinal } from "../../membership/member.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import { syncTimeoutMs } from "../../wire/messages.ts";
+import { openChangesFeature } from "../transactions/open-changes.ts";
 
 /**
  * Resolves with whether a majority confirms, as for a linearizable read, that this node is still
@@ -18,15 +21,22 @@ export function confirmPrimary({ partitions }: Runtime, partition: PartitionId):
   });
 }
 
+/** Like `confirmPrimary`, but the key has by then also applied the transactions that were answered before. */
+export async function confirmKey(runtime: Runtime, address: EntityAddress): Promise<boolean> {
+  const { changes } = runtime.use(openChangesFeature);
+  const open = changes.ofKey(address);
+  if (open.length > 0) await changes.whenOver(open, syncTimeoutMs);
+  return open.every(({ isOver }) => isOver) && confirmPrimary(runtime, address.partition);
+}
+
 /**
- * Whether this node may show a key's state without `confirmPrimary`: its function serves during
- * splits, or a lease rules out another primary.
+ * Whether this node may show a key's state without `confirmKey`: no transaction is changing it, and its
+ * function serves during splits, or a lease rules out another primary.
  */
-export function mayShowAtOnce(
-  { registry, partitions, platform }: Runtime,
-  functionName: string,
-  partition: PartitionId,
-): boolean {
+export function mayShowAtOnce(runtime: Runtime, address: EntityAddress): boolean {
+  const { registry, partitions, platform } = runtime;
+  const { functionName, partition } = address;
+  if (runtime.use(openChangesFeature).changes.ofKey(address).length > 0) return false;
   if (registry.whenSplitOf(functionName) === "serve") return true;
   const isLeased = partitions.leases.covers(partition, platform.clock.now());
   return isLeased && partitions.replica(partition)!.showsAll;

@@ -5,6 +5,8 @@ import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";
+import { syncTimeoutMs } from "../../wire/messages.ts";
+import { openChangesFeature } from "../transactions/open-changes.ts";
 import { anyPartition } from "./subscriptions/watchers.ts";
 import { EarlyAnswers } from "./tracking/early-answers.ts";
 import { Interests } from "./tracking/interests.ts";
@@ -34,6 +36,13 @@ export const watchFeature = (runtime: Runtime) => {
   /** The partitions in which this node may have served tracked reads. */
   const served = new Set<PartitionId>();
   interests.beforeCatchUp(() => early.announced());
+  const { changes } = runtime.use(openChangesFeature);
+  interests.beforeCatchUp(() =>
+    changes.whenOver(
+      changes.where((name) => keys.isRead(name)),
+      syncTimeoutMs,
+    ),
+  );
   const owedTo = (host: NodeId) => ({
     ...interests.reportFor(host),
     isDegraded: servesDegraded(runtime),

@@ -6,7 +6,7 @@ import type { PartitionId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { syncTimeoutMs, type SyncMessage } from "../../wire/messages.ts";
-import { confirmPrimary, servedPartitions, servesDegraded } from "./confirm-primary.ts";
+import { confirmKey, confirmPrimary, servedPartitions, servesDegraded } from "./confirm-primary.ts";
 import type { ForwardedWatches } from "./forwarded-watches.ts";
 import { maxSyncsPerLink, maxSyncsPerNode, queryAgainMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
@@ -72,9 +72,10 @@ export class Syncs {
   /** Makes a selection stale if an answered commit may have changed it. False means "unsure". */
   async #catchUp(selection: Selection): Promise<boolean> {
     const { addresses, registry } = this.#runtime;
-    const { functionName, partition } = addresses.ofName(selection.target.entity);
+    const address = addresses.ofName(selection.target.entity);
     const [hasOwnKey, hasReads] = await Promise.all([
-      registry.find(functionName).isStateless || this.#confirm(partition),
+      registry.find(address.functionName).isStateless ||
+        this.#confirm(address.partition, () => confirmKey(this.#runtime, address)),
       this.#catchUpReads(selection),
     ]);
     return hasOwnKey && hasReads;
@@ -106,7 +107,8 @@ export class Syncs {
   /** Resolves with whether all that this node still serves has a majority. */
   #confirmAll(): Promise<boolean> {
     const isSound = async (partition: PartitionId): Promise<boolean> =>
-      (await this.#confirm(partition)) || !this.#runtime.partitions.isServing(partition);
+      (await this.#confirm(partition, () => confirmPrimary(this.#runtime, partition))) ||
+      !this.#runtime.partitions.isServing(partition);
     return (this.#nextConfirmation ??= Promise.resolve().then(async () => {
       this.#nextConfirmation = undefined;
       return !(await Promise.all(servedPartitions(this.#runtime).map(isSound))).includes(false);
@@ -114,11 +116,11 @@ export class Syncs {
   }
 
   /** Tries to confirm this node as the primary for as long as a client waits. */
-  async #confirm(partition: PartitionId): Promise<boolean> {
+  async #confirm(partition: PartitionId, confirm: () => Promise<boolean>): Promise<boolean> {
     const { partitions, platform, scheduler } = this.#runtime;
     const untilAt = platform.clock.now() + syncTimeoutMs;
     while (partitions.isPrimary(partition) && platform.clock.now() < untilAt) {
-      if (await confirmPrimary(this.#runtime, partition)) return true;
+      if (await confirm()) return true;
       await pause(scheduler, queryAgainMs);
     }
     return false;

@@ -9,6 +9,7 @@ import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
 import type { ConnectedClient } from "../../runtime/clients/connected-client.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { smallInputBytes, textIntervalMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import {
@@ -32,7 +33,7 @@ import type {
 } from "../../wire/messages.ts";
 import { ofNodes } from "../../runtime/clients/access.ts";
 import { checkWatch } from "./check-watch.ts";
-import { confirmPrimary, isCutOff, mayShowAtOnce } from "./confirm-primary.ts";
+import { confirmKey, confirmPrimary, isCutOff, mayShowAtOnce } from "./confirm-primary.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { Syncs } from "./syncs.ts";
 import type { TrackedQueries } from "./tracking/tracked-queries.ts";
@@ -238,15 +239,16 @@ export class WatchServer {
     );
     // A query makes sure by itself that it is current.
     if (message.query || message.readsAny === true) return;
-    if (!mayShowAtOnce(this.#runtime, functionName, partition)) this.#confirm(link, id, partition);
+    const address = addresses.of(functionName, key);
+    if (!mayShowAtOnce(this.#runtime, address)) this.#confirm(link, id, address);
   }
 
-  /** Lets a new watch of state begin only if a majority confirms that this node is the primary. */
-  #confirm(link: LinkId, id: number, partition: PartitionId): void {
+  /** Lets a new watch of state begin only once this node's copy is known to be current. */
+  #confirm(link: LinkId, id: number, address: EntityAddress): void {
     const release = this.#watchers.hold(link, id);
-    confirmPrimary(this.#runtime, partition)
-      .then((isPrimary) => {
-        this.#perform(release(isPrimary ? undefined : cutOff, this.#now()));
+    confirmKey(this.#runtime, address)
+      .then((isCurrent) => {
+        this.#perform(release(isCurrent ? undefined : cutOff, this.#now()));
         this.#flushSoon();
       })
       .catch((error: unknown) => this.#runtime.defects.note(error));

@@ -1,5 +1,6 @@
 /** Seats with an index, and handlers that run whatever code a test gives them. */
 import { crdt, defineFunction, transaction, type HandlerContext } from "../../../src/entry/main.ts";
+import type { StartOptions } from "../../../src/testing/simulated-cluster.ts";
 import { openBank } from "../bucket/bank.ts";
 
 const state = { guest: crdt.register(""), price: crdt.counter() };
@@ -45,13 +46,17 @@ export const desk = defineFunction({ handlers: { atomically: transaction(runCode
 
 const functions = { seat, merging, desk };
 
-export async function openSeats(nodeCount: number, more: Parameters<typeof openBank>[0] = {}) {
+export async function openSeats(
+  nodeCount: number,
+  more: Parameters<typeof openBank>[0] = {},
+  start: Partial<StartOptions> = {},
+) {
   const ids = ["a", "b", "c"].slice(0, nodeCount);
   const bank = await openBank(
     { partitionCount: 32, buggify: { checksAll: true }, ...more },
     functions,
   );
-  await bank.start(ids);
+  await bank.start(ids, start);
   await bank.time.sleep(10_000);
   const run = <T>(work: PromiseLike<T>): Promise<T> => bank.time.settled(Promise.resolve(work));
   const get = (key: string, id?: string) => bank.node(id).get<typeof seat>("seat", key);
@@ -59,6 +64,7 @@ export async function openSeats(nodeCount: number, more: Parameters<typeof openB
   return {
     ...bank,
     ids,
+    connect: () => run(bank.cluster.connect<typeof functions>(ids)),
     run,
     get,
     searcher: bank.searcher<typeof functions>,

@@ -35,6 +35,10 @@ export class KeyInterests {
     this.#interests.add(tag, release, 0, name);
   }
 
+  isRead(name: EntityName): boolean {
+    return this.#readers.has(name);
+  }
+
   changed(name: EntityName): void {
     if (this.#readers.size === 0) return;
     const tags = this.#readers.get(name);
