@@ -96,8 +96,10 @@ export interface Keys {
   stored(place: Place): void;
   /** Is called just before the commits of a place are appended. */
   appending(place: Place): void;
-  /** Is called when the commits of a place have been appended, and are certain to last. */
+  /** Is called when the commits of a place are confirmed. Without `hasAfterCommit`, that may be left out. */
   committed(place: Place): void;
+  /** Whether callbacks wait for the commits of a place. */
+  hasAfterCommit(place: Place): boolean;
   /** Is called when a place has left its line. */
   left(place: Place, how: "appended" | "undone" | "lost"): void;
   /** Ends whatever runs on the waiting changes of a key, because they will not be appended as they are. */

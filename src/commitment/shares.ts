@@ -197,13 +197,7 @@ export class Shares {
   #decide(share: Share, opened: readonly Opened[]): void {
     const { attempt, key, places, written, acks } = share;
     const host = this.#host;
-    const waiter: Waiter = {
-      isUnattended: share.waiter?.isUnattended ?? true,
-      confirmed(confirmation) {
-        share.waiter?.confirmed(confirmation);
-        if (confirmation.type === "ok") for (const place of places) host.committed(place);
-      },
-    };
+    const waiter = this.#waiterOfCommits(share);
     let commits: StateCommit[] = [];
     for (const place of places) commits = commits.concat(place.commits);
     if (written.length === 0) {
@@ -261,8 +255,28 @@ export class Shares {
     }
     const notes = noteIds.length > 0 ? { added: none, dropped: noteIds } : undefined;
     if (share.receiptTo !== "") this.#parts.receipts.add(share);
-    this.#append(share, commits, notes, share.acks, share.waiter);
-    for (const place of places) this.#host.committed(place);
+    if (share.waiter !== undefined)
+      return this.#append(share, commits, notes, share.acks, this.#waiterOfCommits(share));
+    const isAwaited = places.some((place) => this.#host.hasAfterCommit(place));
+    this.#append(
+      share,
+      commits,
+      notes,
+      "majority",
+      isAwaited ? this.#waiterOfCommits(share) : undefined,
+    );
+  }
+
+  /** Passes the confirmation of a share's commits to its waiter, and then to its places. */
+  #waiterOfCommits(share: Share): Waiter {
+    const host = this.#host;
+    return {
+      isUnattended: share.waiter?.isUnattended ?? true,
+      confirmed(confirmation) {
+        share.waiter?.confirmed(confirmation);
+        if (confirmation.type === "ok") for (const place of share.places) host.committed(place);
+      },
+    };
   }
 
   #discard(share: Share, opened: readonly Opened[]): void {

@@ -17,7 +17,8 @@ import type { Value } from "../../model/value.ts";
 import type { ConnectedClient } from "../../runtime/clients/connected-client.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { WatchMessage } from "../../wire/messages.ts";
+import { syncTimeoutMs, type WatchMessage } from "../../wire/messages.ts";
+import { openChangesFeature } from "../transactions/open-changes.ts";
 import { crowding } from "../watch/subscriptions/limits.ts";
 import type { LinkId } from "../watch/subscriptions/watcher.ts";
 import { isOpenToAll, judgedAs, judgeOf, type Judge } from "./access.ts";
@@ -32,6 +33,8 @@ interface Listener extends ListenerId {
   readonly audience: Audience;
   /** The id by which the listener is judged, or "" if it may hear everything. */
   readonly principal: string;
+  /** Whether it has been confirmed, and so hears broadcasts. */
+  isAdmitted: boolean;
 }
 
 /** The listeners of one key. */
@@ -74,16 +77,46 @@ export class Listeners {
     const principal = judgedAs(client.principal, message);
     let audience: Audience;
     try {
-      audience = this.#admit(client, principal, message);
+      audience = this.#audienceFor(client, principal, message);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.#tellEnd({ link, id }, error, message);
       return;
     }
-    const listener = { link, id, audience, principal };
+    const listener = { link, id, audience, principal, isAdmitted: false };
     audience.listeners.add(listener);
     this.#links.set(link, (this.#links.get(link) ?? new Map<number, Listener>()).set(id, listener));
     this.#count += 1;
+    if (principal === "" || audience.source !== undefined) return this.#admit(listener);
+    // A transaction that has been answered may have changed who may listen.
+    const { changes } = this.#runtime.use(openChangesFeature);
+    const open = changes.ofKey(audience.address);
+    const judge = (): void =>
+      this.#judgeNew(
+        listener,
+        open.every(({ isOver }) => isOver),
+      );
+    if (open.length === 0) judge();
+    else void changes.whenOver(open, syncTimeoutMs).then(() => this.#runtime.defects.run(judge));
+  }
+
+  #judgeNew(listener: Listener, isCurrent: boolean): void {
+    const { address, listeners } = listener.audience;
+    if (!listeners.has(listener)) return;
+    let refusal: LatticeError | undefined = elsewhere(address);
+    try {
+      if (isCurrent) refusal = judgeOf(this.#runtime, address)(listener.principal);
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      refusal = error;
+    }
+    if (refusal === undefined) return this.#admit(listener);
+    this.remove(listener.link, listener.id);
+    this.#tellEnd(listener, refusal, address);
+  }
+
+  #admit(listener: Listener): void {
+    listener.isAdmitted = true;
     this.#push(listener, noBytes);
   }
 
@@ -134,7 +167,8 @@ export class Listeners {
 
   #dismiss({ listeners, address }: Audience, judge: Judge): void {
     for (const listener of listeners) {
-      const refusal = listener.principal === "" ? undefined : judge(listener.principal);
+      if (!listener.isAdmitted || listener.principal === "") continue;
+      const refusal = judge(listener.principal);
       if (refusal === undefined) continue;
       this.remove(listener.link, listener.id);
       this.#tellEnd(listener, refusal, address);
@@ -142,11 +176,11 @@ export class Listeners {
   }
 
   /**
-   * Checks a new listener's permissions and limits, and returns the group of listeners that it
+   * Checks a new listener's grants and limits, and returns the group of listeners that it
    * joins.
    * @throws LatticeError if the listener is refused
    */
-  #admit(client: ConnectedClient, principal: string, message: WatchMessage): Audience {
+  #audienceFor(client: ConnectedClient, principal: string, message: WatchMessage): Audience {
     const { functionName, key, forward } = message;
     const { registry, addresses, partitions } = this.#runtime;
     checkKey(key);
@@ -165,8 +199,6 @@ export class Listeners {
     if (!isServed && forward !== true) throw elsewhere(address);
     this.#checkRoom(client.link);
     if (!isServed) return this.#relaying(address, isOpenToAll(registered) ? "" : principal);
-    const refusal = principal === "" ? undefined : judgeOf(this.#runtime, address)(principal);
-    if (refusal !== undefined) throw refusal;
     return this.#serving(address);
   }
 
@@ -220,7 +252,7 @@ export class Listeners {
   #sendAll({ listeners }: Audience, value: Uint8Array): void {
     const { clients } = this.#runtime;
     for (const listener of listeners)
-      if (clients.hasRoom(listener.link)) this.#push(listener, value);
+      if (listener.isAdmitted && clients.hasRoom(listener.link)) this.#push(listener, value);
   }
 
   #push({ link, id }: ListenerId, value: Uint8Array): void {

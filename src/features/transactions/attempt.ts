@@ -82,6 +82,7 @@ export class Attempt implements RootPart, CallingPart, Holder, Committed {
   /** The deadline of the call. Until the decision, the turn has an earlier one. */
   readonly #deadlineAt: number;
   #phase: Phase = "calling";
+  branch: Branch | undefined = undefined;
   #own: RootKeys | undefined = undefined;
   /** The keys that an earlier attempt has used with `ctx.transact`, which cannot wait for a lock. */
   #lockedFirst: readonly EntityAddress[] = [];
@@ -135,7 +136,8 @@ export class Attempt implements RootPart, CallingPart, Holder, Committed {
 
   #ownKeys(): RootKeys {
     this.#own ??= new RootKeys(this.#host, this.#turn, this.#host.branches.of(this.ticket));
-    this.calls.note(this.#own.branch.name);
+    this.branch = this.#own.branch;
+    this.calls.note(this.branch.name);
     return this.#own;
   }
 

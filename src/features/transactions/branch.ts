@@ -40,6 +40,7 @@ export class Branch implements LockOwner {
   sweepCount = 0;
   isDropped = false;
   hasSlept = false;
+  hasFollowed = false;
   readonly #host: BranchHost;
   #isWounded = false;
   /** What waits for a lock or for an `onExpire`. */
@@ -68,7 +69,13 @@ export class Branch implements LockOwner {
 
   /** The branch's name, with what counts towards the limits of a transaction. */
   get load(): BranchName {
-    return [this.name[0], this.name[1], this.keys.size - this.pageKeys.size, this.bytes];
+    const load = [
+      this.name[0],
+      this.name[1],
+      this.keys.size - this.pageKeys.size,
+      this.bytes,
+    ] as const;
+    return this.hasFollowed ? [...load, true] : load;
   }
 
   /** @throws LatticeError that is worth a retry, if this node does not lead the key */
@@ -158,7 +165,24 @@ export class Branch implements LockOwner {
   /** Releases the unchanged keys that only the calls below some paths have used. */
   #release(paths: readonly string[]): void {
     const below = new Set(paths);
-    for (const key of [...this.keys.values()]) if (key.forget(below)) this.letGo(key);
+    for (const key of [...this.keys.values()]) if (key.forget(below)) this.#letGoOfRead(key);
+    this.#endWound();
+  }
+
+  /** Releases a key that no call uses, but not before the waiting changes that were read there are decided (rule T13). */
+  #letGoOfRead(key: LockedKey): void {
+    const line = key.incarnation < 0 ? undefined : this.#host.places.find(key.address.name);
+    if (key.isSpoiled) this.drop();
+    else if (line === undefined) this.letGo(key);
+    else
+      line.afterAll(() => {
+        if (this.isDropped || key.userCount > 0 || this.keys.get(key.address.name) !== key) return;
+        this.#letGoOfRead(key);
+        this.#endWound();
+      });
+  }
+
+  #endWound(): void {
     if (this.#isWounded && this.keys.size === 0) {
       this.#isWounded = false;
       this.#tell("spared");

@@ -22,7 +22,8 @@ import { NodeHost } from "./host.ts";
 import { StandIns } from "./joined-keys.ts";
 import { confirmedStep, isStillLed } from "./led-keys.ts";
 import { lineStore } from "./line-store.ts";
-import { attemptIdOf } from "./messages.ts";
+import { rootKeyId } from "./followed-changes.ts";
+import { attemptIdOf, type BranchName } from "./messages.ts";
 import { MissedDeadlines } from "./missed-deadlines.ts";
 import { openChangesFeature, type OpenChanges } from "./open-changes.ts";
 import { Participant } from "./participant.ts";
@@ -49,12 +50,14 @@ export class Coordinator implements Transactor, Coordination {
   woundCount = 0;
   /** The term in which each query has waited. Any later transaction began to commit after it arrived. */
   readonly #waitedIn = new WeakMap<Turn, object>();
+  readonly #rootKey: readonly BranchName[];
   #begunCount = 0;
 
   constructor(runtime: Runtime) {
     const host = new NodeHost(runtime);
     host.hear = (attempt, report) => this.running.get(attempt)?.hear(report) ?? false;
     this.runtime = runtime;
+    this.#rootKey = [[runtime.self, rootKeyId]];
     this.branches = host.branches;
     this.commitment = host.commitment;
     this.places = host.places;
@@ -100,7 +103,8 @@ export class Coordinator implements Transactor, Coordination {
   }
 
   follow(turn: Turn): void {
-    turn.part ??= this.#begin(turn);
+    const { calls } = (turn.part ??= this.#begin(turn)) as Attempt;
+    calls.reach.followed = this.#rootKey;
   }
 
   promote(turn: Turn): void {

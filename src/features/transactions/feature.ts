@@ -3,6 +3,7 @@ import type { Feature } from "../../runtime/feature.ts";
 import { answering } from "../../runtime/operations.ts";
 import { hasIntent } from "../../state/envelope/ledger.ts";
 import { Coordinator } from "./coordinator.ts";
+import { hasHeld } from "./followed-changes.ts";
 import { keyOperation } from "./led-keys.ts";
 import * as messages from "./messages.ts";
 import { hasOutage } from "./outages.ts";
@@ -26,6 +27,7 @@ export const transactionsFeature: Feature = (runtime) => {
         return null;
       }),
       ...answering(messages.loadRequest, ({ input }) => branches.get(input)?.load ?? null),
+      ...answering(messages.followedRequest, ({ input }) => hasHeld(coordinator, ...input)),
       ...answering(messages.undoRequest, ({ input: [id, paths] }) =>
         branches.change(id, (branch) => branch.undo(paths)),
       ),
@@ -54,11 +56,7 @@ export const transactionsFeature: Feature = (runtime) => {
     },
     // Intents and decisions move with their partitions, so a leaving node need not wait for them.
     pendingWork: (goal) =>
-      (
-        goal === "leave"
-          ? branches.count === 0 && commitment.shares.all.every(({ isStored }) => isStored)
-          : sweeper.isIdle
-      )
+      (goal === "leave" ? branches.count === 0 && places.mayLeave : sweeper.isIdle)
         ? undefined
         : "finishes transactions",
     status: () => {

@@ -165,6 +165,10 @@ export class NodeHost implements Host {
     this.places.appending(place);
   }
 
+  hasAfterCommit(place: Place): boolean {
+    return this.places.hasAfterCommit(place);
+  }
+
   committed(place: Place): void {
     this.places.committed(place);
   }

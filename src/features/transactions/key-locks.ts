@@ -29,6 +29,8 @@ export interface WantedLock extends Lock {
   readonly isLate: boolean;
   /** Whether it may be granted while changes wait for the key. */
   readonly mayFollow: boolean;
+  /** Is called when that is about to happen. */
+  follows(): void;
   granted(): void;
   /** Is called instead of `granted` if the call could not end in time. */
   shed(): void;
@@ -121,6 +123,7 @@ export class KeyLocks {
     locks.awaitsLine =
       line !== undefined && !(mode === "exclusive" && line.isOpen && lock.mayFollow);
     if (locks.awaitsLine) return false;
+    if (line !== undefined) lock.follows();
     if (lock.mode === "none") {
       held.push(lock);
       shedder?.noteGranted(this.#now());

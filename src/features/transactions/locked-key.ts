@@ -29,6 +29,8 @@ export interface KeyUser {
 export interface LockOwner extends Holder {
   /** Whether the attempt has released locks here to sleep. */
   readonly hasSlept: boolean;
+  /** Whether it has got a lock here while changes were waiting for that key. */
+  hasFollowed: boolean;
   /** Notes whether something of the branch, such as a lock, is waiting. */
   setWaiting(what: object, isWaiting: boolean): void;
 }
@@ -106,6 +108,10 @@ export class LockedKey implements WantedLock {
 
   get mayFollow(): boolean {
     return this.user?.needsEmptyLine !== true;
+  }
+
+  follows(): void {
+    this.owner.hasFollowed = true;
   }
 
   get hasReplacedCode(): boolean {
@@ -279,6 +285,11 @@ export class LockedKey implements WantedLock {
     this.#shown = undefined;
     this.#shownCount = 0;
     return true;
+  }
+
+  get hasAfterCommit(): boolean {
+    for (const { afterCommit } of this.#steps) if (afterCommit !== undefined) return true;
+    return false;
   }
 
   runAfterCommit(): void {

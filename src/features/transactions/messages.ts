@@ -48,15 +48,23 @@ export interface PartRequest extends Pick<AskRequest, "operation" | "input" | "t
   readonly mayGoUnlocked: boolean;
   /** The paths of the calls that the callers have given up so far (rule T10). */
   readonly abandoned: readonly string[];
+  /** The branches on which the callers have run on waiting changes (rule T13). */
+  readonly followed: readonly BranchName[];
   /** Marks the query of a page, with its conditions, and the queries that it calls, without any. */
   readonly page: { readonly where?: unknown } | undefined;
 }
 
 /**
  * Names what an attempt holds on a node. If the node loses that, a later branch has another id. A call's
- * answer also says how many keys and bytes the branch had then.
+ * answer also says how many keys and bytes the branch had then, and whether it had run on a waiting change.
  */
-export type BranchName = readonly [node: NodeId, id: string, keyCount?: number, bytes?: number];
+export type BranchName = readonly [
+  node: NodeId,
+  id: string,
+  keyCount?: number,
+  bytes?: number,
+  hasFollowed?: true,
+];
 
 /** A changed key for which others wait, with its node and their number. */
 export type WantedKey = readonly [key: EntityName, node: NodeId, count: number];
@@ -122,6 +130,9 @@ export const undoRequest: RequestName<Paths, boolean> = "(tx-undo)";
 export const abandonRequest: RequestName<Paths, boolean> = "(tx-abandon)";
 /** Releases the keys that only the calls below some paths have used. Nothing depends on its arrival. */
 export const releaseRequest: RequestName<Paths, boolean> = "(tx-release)";
+/** Waits for the changes that a branch has run on, and returns whether they have taken effect. */
+export const followedRequest: RequestName<readonly [attempt: string, branch: string], boolean> =
+  "(tx-followed)";
 /** Returns whether the attempt is still running afterwards. */
 export const reportRequest: RequestName<readonly [attempt: string, Report], boolean> =
   "(tx-report)";

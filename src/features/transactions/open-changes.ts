@@ -254,7 +254,7 @@ export class OpenChanges {
   }
 }
 
-/** Watches, searches and transactions share this feature, so it comes before them. Transactions tell it of commits. */
+/** Transactions share this feature with their readers, so it comes before them all. Transactions tell it of commits. */
 export const openChangesFeature = (runtime: Runtime) => {
   const changes = new OpenChanges(runtime);
   return {

@@ -52,7 +52,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   readonly #request: PartRequest;
   #done: ((answer: PartAnswer) => void) | undefined;
   /** The attempt's branch on this node. A function without state needs none. */
-  #branch: Branch | undefined = undefined;
+  branch: Branch | undefined = undefined;
   /** The called key, and those that `ctx.transact` has added. */
   readonly #keys: LockedKey[] = [];
   #step: ReturnType<LockedKey["enter"]> | undefined = undefined;
@@ -122,7 +122,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
 
   /** Asks for the lock of the called key. Returns false if a page must do without it. */
   #lock(mode: LockMode): boolean {
-    const branch = (this.#branch = this.#services.branches.of(this.ticket));
+    const branch = (this.branch = this.#services.branches.of(this.ticket));
     this.#join(branch);
     const known = branch.keys.get(this.#address.name);
     if (this.isOfPage && known !== undefined && this.#isUsedByCaller(known)) return false;
@@ -160,13 +160,13 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
 
   #enter(key: LockedKey, mode: LockMode): ReturnType<LockedKey["enter"]> {
     if (this.#isUsedByCaller(key)) throw usedBothWays(key.address.name);
-    if (!this.isOfPage) this.#branch!.pageKeys.delete(key);
+    if (!this.isOfPage) this.branch!.pageKeys.delete(key);
     // Another call of this transaction holds the key, and awaits calls of its own. If one of those
     // needs a key that this call's callers hold, both would wait forever.
     const { user } = key;
     if (user?.isCalling === true && mayCross(this.path, user.path)) this.#reportCrossing(key);
     // A coordinator on this node ends the attempt at once, and its locks with it.
-    if (this.#branch!.isDropped) throw locksLost();
+    if (this.branch!.isDropped) throw locksLost();
     this.#keys.push(key);
     this.#awaitedCount += 1;
     return key.enter(this, mode, () => this.#goOn());
@@ -194,6 +194,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   #take(turn: Turn): this {
     const before = this.#calls?.reach;
     const calls = new TurnCalls(this.#services, turn, this, this.#request.isWrapped);
+    calls.reach.followed = this.#request.followed;
     if (before !== undefined) {
       const { branches, abandoned } = before;
       calls.reach.add(this.path, { ...noFootprint, branches, abandoned });
@@ -204,8 +205,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const { acks } = turn.operation.function.settings;
     // The root's call decides how many copies are needed, unless this function asks for more.
     if (acks === undefined && turn.acks !== "durable") turn.acks = 1;
-    if (calls.isWrapped && this.#branch !== undefined)
-      this.#branch.acks = stricterAcks(this.#branch.acks, "kept");
+    if (calls.isWrapped && this.branch !== undefined)
+      this.branch.acks = stricterAcks(this.branch.acks, "kept");
     return this;
   }
 
@@ -227,12 +228,12 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   #reportCrossing({ address }: LockedKey): void {
-    void this.#branch!.report({ crossing: address.name });
+    void this.branch!.report({ crossing: address.name });
   }
 
   /** If the lock is not free, the turn fails, and runs again once the call has it. */
   lockNow(address: EntityAddress): boolean {
-    const key = this.#branch!.keyAt(address);
+    const key = this.branch!.keyAt(address);
     if (!this.#keys.includes(key)) this.#enter(key, "exclusive");
     if (this.#awaitedCount === 1) return true;
     this.#runsAgain = true;
@@ -297,7 +298,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
 
   async #runPrelude(prelude: Prelude): Promise<void> {
     const { runtime } = this.#services;
-    const branch = this.#branch!;
+    const branch = this.branch!;
     this.#prelude = undefined;
     this.#preludeCount += 1;
     branch.letGo(this.#keys.pop()!);
@@ -321,7 +322,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   #succeed(value: Uint8Array): void {
-    const [branch, turn] = [this.#branch, this.#turn];
+    const [branch, turn] = [this.branch, this.#turn];
     const error = branch && excessOf(branch);
     const footprint = this.#footprint(turn?.answer?.hasCommit === true);
     if (turn !== undefined && (turn.answer?.hasCommit === true || turn.hasAfterCommit))
@@ -363,7 +364,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const count = isChanged ? turns.queues.get(name)!.rivalCount : 0;
     return {
       wanted: count > 0 ? moreWanted(wanted, [name, self, count]) : wanted,
-      branches: this.#branch === undefined ? branches : [this.#branch.load, ...branches],
+      branches: this.branch === undefined ? branches : [this.branch.load, ...branches],
       abandoned,
       changed: [...changed],
       searched: functionName === guardFunction ? [key] : searched,
@@ -378,12 +379,12 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const done = this.#done;
     if (done === undefined) return;
     this.#done = undefined;
-    this.#branch?.calls.delete(this);
+    this.branch?.calls.delete(this);
     // The answer may start the next call of this key at once, which must not count as crossing.
     this.isCalling = false;
     this.#turn?.cancel();
     done(answer);
-    if (this.#branch?.isDropped === false) for (const key of this.#keys) key.leave(this);
+    if (this.branch?.isDropped === false) for (const key of this.#keys) key.leave(this);
     if (answer.type === "failed" && !this.#request.isWrapped) this.#abandon(answer.footprint);
   }
 

@@ -83,10 +83,9 @@ export class Places {
     return place;
   }
 
-  /** Passes a lock on to a place, and releases it. */
+  /** Passes a lock on to a place, and the caller must then release it. */
   addLocked(share: Share, key: LockedKey): void {
     ownerOf(this.add(share, key.address, key, key.commits, key.code)).key = key;
-    key.release();
   }
 
   placed(place: Place): void {
@@ -96,7 +95,16 @@ export class Places {
   }
 
   stored(place: Place): void {
-    this.#delayMoves(place, false);
+    // The next primary would inherit the intent, but neither its caller nor its callbacks.
+    if (place.share.waiter === undefined && !this.hasAfterCommit(place))
+      this.#delayMoves(place, false);
+  }
+
+  /** Whether this node may leave without failing a call, or has waited long enough for that. */
+  get mayLeave(): boolean {
+    const mayStay = (place: Place): boolean =>
+      !ownerOf(place).delaysMoves || (place.share.isStored && place.line.isStuck);
+    return this.#commitment.shares.all.every(({ places }) => places.every(mayStay));
   }
 
   #delayMoves(place: Place, delays: boolean): void {
@@ -109,6 +117,10 @@ export class Places {
   appending(place: Place): void {
     const { change } = ownerOf(place);
     if (change !== undefined) change.commit = place.commits.at(-1);
+  }
+
+  hasAfterCommit(place: Place): boolean {
+    return ownerOf(place).key?.hasAfterCommit === true;
   }
 
   committed(place: Place): void {

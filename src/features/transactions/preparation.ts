@@ -77,6 +77,8 @@ export class Preparation implements Waiter {
       this.#awaitedCount += 1;
       commitment.shares.prepare(share, decider, this);
     }
+    // Only now do the lines know whether the next handlers may run on these changes.
+    for (const key of keys) key.release();
   }
 
   #checked(key: LockedKey): LockedKey {

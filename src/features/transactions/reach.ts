@@ -11,11 +11,15 @@ interface Reads {
 /** A call that has changed nothing, but holds guards. */
 type Search = Pick<Footprint, "branches" | "searched"> & { readonly path: string };
 
+const none: readonly never[] = [];
+
 export class Reach implements Footprint {
   readonly branches: BranchName[] = [];
   readonly abandoned: string[] = [];
   readonly changed: string[] = [];
   wanted: WantedKey | undefined = undefined;
+  /** The branches on which the turn, its callers or its calls have run on waiting changes. */
+  followed: readonly BranchName[] = none;
   /** The guards of the calls that have changed something, and so stay locked. */
   readonly #searchedForGood: string[] = [];
   #reads: Reads | undefined = undefined;
@@ -34,13 +38,20 @@ export class Reach implements Footprint {
 
   /** Notes a branch. Returns false if its node has had another, whose locks are then lost. */
   note(branch: BranchName): boolean {
+    if (branch[4] === true) this.follow(branch);
     const at = this.branches.findIndex(([node]) => node === branch[0]);
     if (at < 0) return this.branches.push(branch) > 0;
     const [node, id, keyCount = 0, bytes = 0] = this.branches[at]!;
     // Answers may overtake each other.
     const most = [Math.max(keyCount, branch[2] ?? 0), Math.max(bytes, branch[3] ?? 0)] as const;
-    this.branches[at] = [node, id, ...most];
+    const hasFollowed = branch[4] ?? this.branches[at]![4];
+    this.branches[at] = hasFollowed ? [node, id, ...most, true] : [node, id, ...most];
     return id === branch[1];
+  }
+
+  follow([node, id]: BranchName): void {
+    if (!this.followed.some((known) => known[0] === node && known[1] === id))
+      this.followed = [...this.followed, [node, id]];
   }
 
   /** Adds a call that has ended. Returns false if locks are lost. */

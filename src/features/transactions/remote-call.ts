@@ -32,7 +32,13 @@ type RequestTuple = readonly [
     root: string,
     guardedWrites: readonly string[],
   ],
-  flags: readonly [isSerial: boolean, isWrapped: boolean, EarlierRun, mayGoUnlocked: boolean],
+  flags: readonly [
+    isSerial: boolean,
+    isWrapped: boolean,
+    EarlierRun,
+    mayGoUnlocked: boolean,
+    ...followed: BranchName[],
+  ],
   name: readonly [caller: string, number: number, path: string],
   path: string,
   operation: string,
@@ -128,14 +134,20 @@ function tupleOf(request: PartRequest): Value {
   const { ticket, metadata, path, operation, input, abandoned, page } = request;
   const tuple = [
     [ticket.transaction, ticket.run, ticket.coordinator, ticket.root, ticket.guardedWrites],
-    [ticket.isSerial, request.isWrapped, request.earlierRun, request.mayGoUnlocked],
+    [
+      ticket.isSerial,
+      request.isWrapped,
+      request.earlierRun,
+      request.mayGoUnlocked,
+      ...request.followed,
+    ],
     [metadata.caller, metadata.number, metadata.path],
     path,
     operation,
     input,
     abandoned,
   ] as const satisfies RequestTuple;
-  return page === undefined ? tuple : [...tuple, page as Value];
+  return (page === undefined ? tuple : [...tuple, page]) as Value;
 }
 
 function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
@@ -149,7 +161,7 @@ function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
     abandoned,
     page,
   ] = tuple;
-  const [isSerial, isWrapped, earlierRun, mayGoUnlocked] = flags;
+  const [isSerial, isWrapped, earlierRun, mayGoUnlocked, ...followed] = flags;
   const metadata = { ...call.metadata, caller: name[0], number: name[1], path: name[2] };
   const { ageTime, ageId } = metadata;
   const id = attemptIdOf(transaction, run);
@@ -176,6 +188,7 @@ function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
     earlierRun,
     mayGoUnlocked,
     abandoned,
+    followed,
     page,
   };
 }

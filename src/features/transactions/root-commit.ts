@@ -135,6 +135,7 @@ export class RootCommit implements RoundListener, Waiter {
       round.expectRoot(runtime.self, address.name);
       commitment.shares.prepare(share, plan.decider, round);
     }
+    for (const key of this.#keys) if (key.isWritten) key.release();
     round.begin();
   }
 

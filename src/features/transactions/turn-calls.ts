@@ -16,7 +16,9 @@ import type { Ask, AskEnd, AskRequest } from "../../runtime/turns/ports.ts";
 import type { PartCalls } from "../../runtime/turns/transaction-part.ts";
 import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Branch } from "./branch.ts";
 import { excess, locksLost, notAwaited } from "./failures.ts";
+import { askOnce, haveHeld } from "./followed-changes.ts";
 import {
   guardFunction,
   guardOperations,
@@ -41,6 +43,8 @@ export interface CallingPart {
   /** The calls that the turn's callers had given up when they called it. */
   readonly abandoned: readonly string[];
   readonly earlierRun: EarlierRun;
+  /** The branch of the turn's own keys, if it has one. */
+  readonly branch: Pick<Branch, "hasFollowed" | "name"> | undefined;
   beforeCall?(): void;
   /** Is called when the handler and all its calls have ended, and can delay or fail the turn. */
   conclude?(isSuccess: boolean): Promise<void> | undefined;
@@ -127,6 +131,8 @@ export class TurnCalls implements PartCalls {
   /** Once the handler has `returned`, the work that it has left may go on until that is `finished`. */
   #end: "returned" | "finished" | "threw" | undefined = undefined;
   #onIdle = noop;
+  /** What the last call of an autonomous handler has waited for. Later ones keep their order by waiting for it too. */
+  #held: Promise<boolean> | undefined = undefined;
 
   /** @param isBelowWrapper whether a handler that has led to the turn is wrapped in `transaction` */
   constructor(services: Services, turn: Turn, part: CallingPart, isBelowWrapper = false) {
@@ -203,6 +209,24 @@ export class TurnCalls implements PartCalls {
     if (isOfPage && isWaitingFor(request)) return this.#readUnlocked(request, done);
     this.#countKeys(request);
     return this.#enqueue(new PartCall(this, request, isHandler, done));
+  }
+
+  askAutonomous(request: AskRequest, done: (end: AskEnd) => void): Ask {
+    const [services, followed] = [this.#services, this.#followed()];
+    if (followed.length === 0) return services.runtime.calls.ask(request, done);
+    const leftMs = this.#turn.deadlineAt - this.#now();
+    const held = haveHeld(services, this.#part.ticket.id, followed, leftMs);
+    this.#held = Promise.all([held, this.#held]).then(([hasHeld]) => {
+      if (!hasHeld) this.doom(locksLost());
+      return hasHeld;
+    });
+    return askOnce(this.#held, services, request, done);
+  }
+
+  #followed(): readonly BranchName[] {
+    const { branch } = this.#part;
+    if (branch?.hasFollowed === true) this.reach.follow(branch.name);
+    return this.reach.followed;
   }
 
   /** Finds too many keys before the handler has made all its calls, which could exhaust the heap. */
@@ -339,6 +363,7 @@ export class TurnCalls implements PartCalls {
       earlierRun,
       mayGoUnlocked: this.#mayGoUnlocked(call),
       abandoned: reach.abandoned.length === 0 ? abandoned : abandoned.concat(reach.abandoned),
+      followed: this.#followed(),
       page: ask.ofPage ? { where: ask.ofPage.where } : isOfPage ? {} : undefined,
     };
     const isHere =

@@ -62,7 +62,11 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       const ask = (made = new MadeAsk(turn, way, resolve, reject));
       const watched = isWatched(request) ? services.watchedCalls?.() : undefined;
       const calls = way === "locked" ? turn.part!.calls : (watched ?? services.calls);
-      ask.open.call = calls.ask(request, (end) => ask.end(end));
+      const done = (end: AskEnd): void => ask.end(end);
+      ask.open.call =
+        way === "autonomous" && turn.part !== undefined
+          ? turn.part.calls.askAutonomous(request, done)
+          : calls.ask(request, done);
     },
   );
   const isHandler =

@@ -104,10 +104,10 @@ export class OrderKeeper {
 
   /** Holds later calls back again, because one that has run will never take effect. */
   undone({ request }: Turn): void {
-    const keyed = request.order?.keyed;
-    if (keyed === undefined) return;
-    const name = nameOf(request);
-    this.#notes.set(name, Math.min(this.#noted(name), keyed.number - 1));
+    if (request.order === undefined) return;
+    const { number } = request.order.keyed ?? request.metadata;
+    for (const name of [nameOf(request), nameOf(request, anyDemands)])
+      if (this.#noted(name) >= number) this.#notes.set(name, number - 1);
   }
 
   #note(request: TurnRequest, demands = ""): void {

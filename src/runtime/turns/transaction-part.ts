@@ -3,7 +3,7 @@ import type { OwnAcks } from "../../model/acks.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { EntityAddress } from "./entity-address.ts";
-import type { AskRequest, Calls, Confirmation } from "./ports.ts";
+import type { Ask, AskEnd, AskRequest, Calls, Confirmation } from "./ports.ts";
 import type { Prelude } from "./turn-request.ts";
 
 /** The calls that one turn makes within a transaction. */
@@ -14,6 +14,8 @@ export interface PartCalls extends Calls {
   readonly isEmpty: boolean;
   /** Notes the promise of a handler's call, which a wrapped handler must await. */
   expect(promise: { readonly isAwaited: boolean }): void;
+  /** Calls an autonomous handler, once nothing that the transaction has seen can be undone by another one. */
+  askAutonomous(request: AskRequest, done: (end: AskEnd) => void): Ask;
   /** Makes the whole transaction fail with this error, even if the handler catches it. */
   doom(error: unknown): void;
   /** Locks the guard of a function that the turn is about to search. */

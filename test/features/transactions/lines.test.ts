@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Step } from "../../../src/wire/step-messages.ts";
-import { code, openSeats, seat, type Context } from "./seats.ts";
+import { code, log, openSeats, seat, type Context, type desk } from "./seats.ts";
 import { coordinatorOf, intercept, keysWithIntents } from "./stall.ts";
 
 /** Opens three nodes with a key each. The answers of the payee's node to `prepare` wait until they are let go. */
@@ -108,6 +108,95 @@ test("a change that fails takes those behind it along, and all run again once, i
   assert.deepEqual(answers, [-1, "after -1", -2, "after -2"]);
   assert.deepEqual([...(await prices([payer, payee, other])), sentCount], [-2, 2, 2, 2]);
   seats.assertNoDefects();
+});
+
+const peek = code((ctx) => ctx.state.price.value);
+const note = code((ctx) => ctx.get(log, "log").add(ctx.state.price.value + 10));
+const uses: Record<string, (ctx: Context, doomed: string, third: string) => Promise<unknown>> = {
+  "its own key": (ctx, doomed) => ctx.get(seat, doomed).plainly(note),
+  "the key of a call": async (ctx, doomed) =>
+    ctx.get(log, "log").add(Number(await ctx.get(seat, doomed).plainly(peek)) + 10),
+  "the key of a caller": (ctx, doomed, third) =>
+    ctx.get(seat, doomed).plainly(
+      code((own) => {
+        const { value } = own.state.price;
+        return own.get(seat, third).plainly(code((last) => last.get(log, "log").add(value + 10)));
+      }),
+    ),
+  "a key that a sleep has released": async (ctx, doomed) => {
+    const price = Number(await ctx.get(seat, doomed).plainly(peek));
+    await ctx.sleep(1);
+    ctx.send(log, "log").add(price + 10);
+  },
+};
+
+for (const [where, use] of [...Object.entries(uses), ["its root", undefined] as const]) {
+  test(`no commit follows from a change to ${where} that is undone`, async () => {
+    const { run, time, node, payer, payee, other, stopHolding, call, pay, ...seats } =
+      await openHeld();
+    const doomed = node("a")
+      .get<typeof seat>("seat", payer)
+      .with({ timeoutMs: 300 })
+      .plainly(code(pay));
+    const failed = assert.rejects(doomed, { code: "deadline_exceeded", indeterminate: false });
+    await time.sleep(50);
+    stopHolding();
+    const third = seats.keyOn("b", "third");
+    const used = use
+      ? call((ctx) => use(ctx, payer, third), other)
+      : seats.get(payer).plainly(note);
+    await run(Promise.all([failed, used]));
+    await time.sleep(500);
+    assert.deepEqual(await seats.prices([payer, payee]), [0, 0]);
+    assert.equal(await run(node("a").get<typeof log>("log", "log").price()), 10);
+    seats.assertNoDefects();
+  });
+}
+
+test("a refusal that is undone lets no later call of its client pass", async () => {
+  const { run, time, node, payer, stopHolding, answers, call, pay, ...seats } = await openHeld();
+  const paid = seats.get(payer).plainly(code(pay));
+  await time.sleep(50);
+  const calls = [
+    call((ctx) => (ctx.state.price.add(1), "first")),
+    call((ctx) => ctx.fail("failed_precondition", "no")).catch(({ code: why }) =>
+      answers.push(why),
+    ),
+  ];
+  await time.sleep(50);
+  stopHolding();
+  coordinatorOf(node("a")).commitment.lost("b");
+  calls.push(call((ctx) => (ctx.state.price.add(1), "last")));
+  await run(Promise.all([paid, ...calls]));
+  assert.deepEqual(answers, ["first", "failed_precondition", "last"]);
+});
+
+test("no handler begins on a change whose intent goes into a ledger", async () => {
+  const seats = await openSeats(3);
+  const payee = seats.keyOn("b");
+  let runCount = 0;
+  const pay = code((ctx) => ((runCount += 1), ctx.get(seat, payee).add(1)));
+  const desks = Array.from({ length: 20 }, (_, at) => seats.keyOn("a", `d${at}-`, "", "desk"));
+  const at = (key: string) => seats.node("a").get<typeof desk>("desk", key);
+  await seats.run(Promise.all(desks.map((key) => at(key).atomically(pay))));
+  assert.deepEqual([runCount, await seats.prices([payee])], [20, [20]]);
+});
+
+test("a node leaves only after the answer to a root whose payee decides", async () => {
+  const { run, time, node, payer, payee, stopHolding, pay, ...seats } = await openHeld();
+  stopHolding();
+  let delayedCount = 0;
+  intercept(node("b"), ({ type }, send) =>
+    type === "apply" ? ((delayedCount += 1), void time.sleep(150).then(send)) : send(),
+  );
+  let doneCount = 0;
+  const input = code((ctx) => (ctx.afterCommit(() => void (doneCount += 1)), pay(ctx)));
+  const payers = Array.from({ length: 10 }, (_, at) => seats.keyOn("a", `${payer}-${at}-`));
+  const paid = Promise.all(payers.map((key) => seats.get(key, "c").plainly(input)));
+  await time.sleep(100);
+  assert.ok(delayedCount > 0);
+  await run(Promise.all([paid, seats.cluster.leave("a")]));
+  assert.deepEqual([doneCount, await run(seats.get(payee, "b").price())], [10, 10]);
 });
 
 test("the payers of a hot payee store the intents, and their transactions share its syncs", async () => {

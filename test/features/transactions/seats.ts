@@ -44,7 +44,14 @@ export const merging = defineFunction({
 
 export const desk = defineFunction({ handlers: { atomically: transaction(runCode) } });
 
-const functions = { seat, merging, desk };
+export const log = defineFunction({
+  autonomous: true,
+  state,
+  handlers: { add: options.handlers.add },
+  queries: { price: (ctx) => ctx.state.price.value },
+});
+
+const functions = { seat, merging, desk, log };
 
 export async function openSeats(
   nodeCount: number,
@@ -73,10 +80,10 @@ export async function openSeats(
       bank.node().get<typeof desk>("desk", `d${deskCount++}`).atomically(code(body)),
     prices: (keys: Iterable<string>) => run(Promise.all([...keys].map((key) => get(key).price()))),
     /** A key whose primary is this node. */
-    keyOn: (id: string, prefix = "s", suffix = ""): string => {
+    keyOn: (id: string, prefix = "s", suffix = "", functionName = "seat"): string => {
       const { partitions } = bank.node(id).parts;
       return Array.from({ length: 99 }, (_, at) => `${prefix}${at}${suffix}`).find((key) =>
-        partitions.isPrimary(partitions.partitionOf(`seat/${key}`)),
+        partitions.isPrimary(partitions.partitionOf(`${functionName}/${key}`)),
       )!;
     },
   };
