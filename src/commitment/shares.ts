@@ -21,6 +21,8 @@ import type { StepQueue } from "./step-queue.ts";
 const sweepsPerQuestion = 5;
 /** Nothing builds on a line whose first place has been found by this many sweeps. */
 const sweepsUntilStuck = 4;
+/** What waits behind an intent that has been found this often is undone, so that it holds no further keys. */
+const sweepsUntilCut = 15;
 const none: readonly never[] = [];
 const undone: Confirmation = { type: "undone" };
 const indeterminate: Confirmation = { type: "indeterminate" };
@@ -382,6 +384,8 @@ export class Shares {
       share.sweepCount += 1;
       if (share.sweepCount >= sweepsUntilStuck)
         for (const { line } of share.places) line.isStuck = true;
+      if (share.sweepCount >= sweepsUntilCut && share.isStored)
+        this.#cut(share.places.flatMap(sharesBehind));
       if (share.sweepCount % sweepsPerQuestion === 0 && !share.isAsking) this.#ask(share);
     }
   }

@@ -182,6 +182,22 @@ test("no handler begins on a change whose intent goes into a ledger", async () =
   assert.deepEqual([runCount, await seats.prices([payee])], [20, [20]]);
 });
 
+test("a transaction that is stuck at a hot payee locks none of the payers behind it", async () => {
+  const { run, time, node, other, payee, stopHolding, pay, ...seats } = await openHeld();
+  stopHolding();
+  intercept(node("c"), ({ type }, send) => type === "apply" || send());
+  coordinatorOf(node("c")).verdictOn = () => Promise.resolve("open");
+  coordinatorOf(node("c")).commitment.decisions.sweep = () => undefined;
+  await run(seats.get(other).plainly(code(pay)));
+  const payers = Array.from({ length: 10 }, (_, at) => seats.keyOn("a", `p${at}-`));
+  const paid = payers.map((key) => seats.get(key).with({ timeoutMs: 3_000 }).plainly(code(pay)));
+  const ends = await run(Promise.allSettled(paid));
+  assert.ok(ends.every(({ status }) => status === "rejected"));
+  await time.sleep(1_000);
+  assert.deepEqual(keysWithIntents(node("a")), []);
+  assert.deepEqual(new Set(await seats.prices(payers)), new Set([0]));
+});
+
 test("a node leaves only after the answer to a root whose payee decides", async () => {
   const { run, time, node, payer, payee, stopHolding, pay, ...seats } = await openHeld();
   stopHolding();
