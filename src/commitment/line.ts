@@ -9,6 +9,11 @@ import type { Share } from "./share.ts";
 
 /** Nothing builds on a longer line, so that a fault undoes a bounded amount of work. */
 const placesMax = 256;
+/**
+ * Nor on one with this many intents. Each takes a round of its own, so more would gain nothing, and would
+ * only hold up queries and hide an overload.
+ */
+const intentsMax = 2;
 /** The line's state is made anew after this many places, because it never forgets old call records. */
 const shownMax = 64;
 
@@ -50,6 +55,8 @@ export class Line {
   /** Whether the first place has waited so long that others had better wait for their locks. */
   isStuck = false;
   addedCount = 0;
+  /** How many places are intents, or are to become ones. */
+  intentCount = 0;
   /** What waits until the places up to some number have left. */
   #waiting: { readonly number: number; readonly goOn: () => void }[] | undefined = undefined;
   /** The state after the first `#shownCount` places, once a handler has needed it. */
@@ -73,7 +80,8 @@ export class Line {
 
   /** Whether the next handler may run on the waiting changes. */
   get isOpen(): boolean {
-    return !this.isStuck && this.places.length < placesMax && this.isFirm;
+    const hasRoom = this.places.length < placesMax && this.intentCount < intentsMax;
+    return hasRoom && !this.isStuck && this.isFirm;
   }
 
   /** Returns a new copy of the key with the waiting changes up to a place. */
@@ -122,7 +130,7 @@ export class Line {
 
   /** Removes the first place, whose commits have been appended. */
   shift(): void {
-    this.places.shift();
+    if (this.places.shift()!.share.decider !== "") this.intentCount -= 1;
     this.isStuck = false;
     if (this.#shownCount > 0) this.#shownCount -= 1;
     else this.#shown = undefined;
@@ -132,6 +140,7 @@ export class Line {
   remove(place: Place): void {
     const at = this.places.indexOf(place);
     this.places.splice(at, 1);
+    if (place.share.decider !== "") this.intentCount -= 1;
     if (at === 0) this.isStuck = false;
     this.#shown = undefined;
     this.#shownCount = 0;

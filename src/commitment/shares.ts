@@ -89,7 +89,10 @@ export class Shares {
     share.decider = decider;
     share.onStored = onStored;
     let bytes = 0;
-    for (const { commits } of share.places) for (const { delta } of commits) bytes += delta.length;
+    for (const { commits, line } of share.places) {
+      line.intentCount += 1;
+      for (const { delta } of commits) bytes += delta.length;
+    }
     // An intent in a ledger takes a sequence number, so its commits will get new ones.
     if (!this.#host.hasNotes || bytes > noteBytesMax / 2)
       for (const place of share.places) place.isFirm = false;
@@ -135,7 +138,8 @@ export class Shares {
     share.noteIds = noteId === undefined ? none : [noteId];
     share.sweepCount = sweepsPerQuestion - 1;
     const commits = intent.commits.map((commit) => StateCommit.decode(commit));
-    this.place(share, key, { incarnation: intent.incarnation, sequence: NaN }, commits, false);
+    const basis = { incarnation: intent.incarnation, sequence: NaN };
+    this.place(share, key, basis, commits, false).line.intentCount += 1;
     this.inheritedCount += 1;
   }
 

@@ -83,7 +83,7 @@ export async function* readPartition(
   partition: PartitionId,
   { functions, after, form, cut, skip, omit }: ReadOptions,
 ): AsyncGenerator<readonly AnyEntry[]> {
-  const source = await sourceOf(reading, partition, { form, cut, omit });
+  const source = await sourceOf(reading, partition, { form, cut, omit, functions });
   // Claim keys are made anew when their holders are written.
   const claimKeys = claimKeyOf("");
   const isWanted = (name: EntityName): boolean =>
@@ -149,7 +149,7 @@ interface Source {
 function sourceOf(
   reading: Reading,
   partition: PartitionId,
-  { cut, ...options }: Pick<ReadOptions, "form" | "cut" | "omit">,
+  { cut, ...options }: Pick<ReadOptions, "form" | "cut" | "omit" | "functions">,
 ): Source | Promise<Source> {
   return cut === undefined
     ? present(reading, partition, options)
@@ -159,10 +159,10 @@ function sourceOf(
 async function present(
   reading: Reading,
   partition: PartitionId,
-  { form, omit }: Pick<ReadOptions, "form" | "omit">,
+  { form, omit, functions }: Pick<ReadOptions, "form" | "omit" | "functions">,
 ): Promise<Source> {
   await committed(reading, partition);
-  const undecided = await undecidedIn(reading, partition, omit !== undefined);
+  const undecided = await undecidedIn(reading, partition, functions, omit !== undefined);
   const omitUndecided: typeof omit = (name, kinds) => {
     const all = new Set([...kinds, ...(undecided.has(name) ? ["transactions"] : [])]);
     if (all.size > 0) omit!(name, [...all]);
@@ -187,10 +187,14 @@ async function present(
 async function undecidedIn(
   { hooks: { transactor } }: Reading,
   partition: PartitionId,
+  functions: ReadOptions["functions"],
   mayOmit: boolean,
 ): Promise<ReadonlySet<EntityName>> {
   try {
-    await transactor?.settle(partition);
+    await transactor?.settle(
+      partition,
+      functions?.map((name) => `${name}/`),
+    );
     return new Set();
   } catch (error) {
     if (!mayOmit) throw error;

@@ -75,7 +75,7 @@ export async function listPartition(runtime: Runtime, listing: Listing): Promise
   const { functionName, prefix, partition } = listing;
   const [start, now] = [`${functionName}/${prefix}`, runtime.expiryNow()];
   const hashes: number[] = [];
-  await runtime.hooks.transactor?.settle(partition);
+  await runtime.hooks.transactor?.settle(partition, [start]);
   for await (const name of walkNames(runtime, ledReplica(runtime, partition), start)) {
     const replica = ledReplica(runtime, partition);
     // A key whose first change is still being replicated has neither.

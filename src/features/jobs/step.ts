@@ -86,6 +86,8 @@ function isCalling({ action, isDryRun }: Step): boolean {
 /** Yields the keys that a step concerns. */
 async function* keysOf(runtime: Runtime, step: Step): AsyncGenerator<readonly [string, Entity]> {
   let existed: ((name: EntityName) => boolean) | undefined;
+  if (step.after === "")
+    await runtime.hooks.transactor?.settle(step.partition, [`${step.functionName}/${step.prefix}`]);
   for await (const [key, entity] of walkKeys(runtime, step)) {
     if (step.isOneKey && key !== step.prefix) return;
     // A rollback may bring the function back at any moment.

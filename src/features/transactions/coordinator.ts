@@ -94,8 +94,8 @@ export class Coordinator implements Transactor, Coordination {
     return this.runtime.partitions.replica(partition)?.notesOf(name)[0] !== undefined;
   }
 
-  settle(partition: PartitionId): Promise<void> {
-    return this.changes.settle(partition);
+  settle(partition: PartitionId, starts?: readonly string[]): Promise<void> {
+    return this.changes.settle(partition, starts);
   }
 
   outcomesIn(partition: PartitionId): Entity[] {

@@ -129,10 +129,11 @@ export class OpenChanges {
     return (this.#epochs.get(partition) ?? 0) > epoch;
   }
 
-  /** Returns the changes to the keys of a partition that are open now. */
-  inPartition(partition: PartitionId): readonly OpenChange[] {
+  /** Returns the open changes to those keys of a partition whose names have one of these beginnings. */
+  inPartition(partition: PartitionId, starts: readonly string[] = [""]): readonly OpenChange[] {
     while (this.#unchecked.has(partition)) this.#checkSome(partition);
-    return this.#byKey.values().flatMap((all) => (all[0]!.partition === partition ? all : none));
+    const open = this.where((name) => starts.some((start) => name.startsWith(start)));
+    return open.filter((change) => change.partition === partition);
   }
 
   /** Resolves when all these changes have ended, or after a time. */
@@ -151,8 +152,8 @@ export class OpenChanges {
    * Resolves once the committed state of a partition shows every transaction that has been answered.
    * @throws LatticeError `unavailable` if one stays undecided
    */
-  async settle(partition: PartitionId): Promise<void> {
-    const open = this.inPartition(partition);
+  async settle(partition: PartitionId, starts?: readonly string[]): Promise<void> {
+    const open = this.inPartition(partition, starts);
     if (open.length === 0) return;
     const now = this.#clock.now();
     const lastAt = open.reduce(

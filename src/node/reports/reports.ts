@@ -3,6 +3,7 @@
  * requesting node has already checked the operator's permissions.
  */
 import { valueToJson } from "../../codec/value-json.ts";
+import { openChangesFeature } from "../../features/transactions/open-changes.ts";
 import { pause } from "../../platform/pause.ts";
 import type { FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -56,6 +57,8 @@ const timeoutMs = 5_000;
  * request does not time out first.
  */
 const shortTimeoutMs = 2_000;
+/** How long a report about keys waits for the transactions that are committing. */
+const openChangesWaitMs = 250;
 const lackingLooks = 5;
 const lackingLookMs = 100;
 
@@ -113,6 +116,17 @@ function reportersOf(parts: NodeParts, life: Life) {
   const { history } = parts.foundation.feed;
   const { clock } = parts.foundation.platform;
   const startedAt = clock.now();
+  const { changes } = parts.feature(openChangesFeature)!;
+  /** Makes a report about keys include the transactions that have been answered, unless those are stuck. */
+  const current =
+    <T>(report: (words: readonly string[]) => T) =>
+    async (words: readonly string[]): Promise<Awaited<T>> => {
+      await changes.whenOver(
+        changes.where(() => true),
+        openChangesWaitMs,
+      );
+      return await report(words);
+    };
   return {
     health: async () => ({
       lackingCount: await lackingCountOf(parts),
@@ -138,8 +152,9 @@ function reportersOf(parts: NodeParts, life: Life) {
       [...parts.partitions.held()]
         .filter(([partition]) => parts.partitions.isServing(partition))
         .map(([partition]) => ({ partition, takenAt: history.takenAt.get(partition) })),
-    copy: ([functionName = "", key = "", seesAll]: readonly string[]) =>
+    copy: current(([functionName = "", key = "", seesAll]) =>
       copyOf(parts, functionName, key, seesAll === "true"),
+    ),
     failures: ([functionName = "", latestCount]: readonly string[]) =>
       failingHandlersOf(parts, functionName, Number(latestCount)),
     refusedSends: ([query = ""]: readonly string[]) =>
@@ -147,11 +162,10 @@ function reportersOf(parts: NodeParts, life: Life) {
     failedSenders: ([wanted = "", after = ""]: readonly string[]) =>
       failedSendersOf(parts, wanted, after),
     fillingRooms: () => fillingRoomsOf(parts),
-    pendingWork: ([name = ""]: readonly string[]) => pendingWorkOf(parts, name),
+    pendingWork: current(([name = ""]) => pendingWorkOf(parts, name)),
     taskCounts: () => taskCountsOf(parts),
-    tasks: ([query = ""]: readonly string[]) => taskPageOf(parts, JSON.parse(query) as TaskQuery),
-    task: ([wanted = ""]: readonly string[]) =>
-      taskDetailOf(parts, JSON.parse(wanted) as WantedTask),
+    tasks: current(([query = ""]) => taskPageOf(parts, JSON.parse(query) as TaskQuery)),
+    task: current(([wanted = ""]) => taskDetailOf(parts, JSON.parse(wanted) as WantedTask)),
     demand: async () => ({
       demand: demand.report(),
       isWhole: life.figures().indexBuilds === undefined && (await lackingCountOf(parts)) === 0,

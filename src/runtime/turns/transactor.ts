@@ -37,9 +37,10 @@ export interface Transactor {
   takeUp(partition: PartitionId, leadership: object): boolean;
   /**
    * Resolves once the committed state of a led partition shows every transaction that has been answered.
+   * @param starts the beginnings of the names of the keys that matter, if not all do
    * @throws LatticeError `unavailable` if one stays undecided
    */
-  settle(partition: PartitionId): Promise<void>;
+  settle(partition: PartitionId, starts?: readonly string[]): Promise<void>;
   /** Returns the keys of a led partition that open transactions change, as they are if those commit. */
   outcomesIn(partition: PartitionId): Entity[];
   receive(from: NodeId, step: Step): void;

@@ -1,9 +1,7 @@
 /** Sends, claims and transactions between a lost partition and one that has survived. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { committedEntity } from "../../simulation/judges/committed-entity.ts";
 import { claimIdOf } from "../../../src/features/unique/claims.ts";
-import { Entity } from "../../../src/state/entity.ts";
 import { keysWithIntents } from "../transactions/stall.ts";
 import { recoveries, setUp, victims, type wallet } from "./site.ts";
 

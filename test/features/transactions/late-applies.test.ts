@@ -1,9 +1,11 @@
 /** A caller is answered before the other keys apply their intents, so each reader of current state waits for those. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { stepOperation } from "../../../src/features/jobs/step.ts";
+import { reportOf } from "../../../src/node/reports/reports.ts";
 import { nextOf } from "../../support/next-of.ts";
 import { code, openSeats, seat } from "./seats.ts";
-import { intercept, keysWithIntents } from "./stall.ts";
+import { intercept, keysWithIntents, stall } from "./stall.ts";
 
 for (const [where, start] of [
   ["a note", { bucket: undefined }],
@@ -47,6 +49,14 @@ for (const [where, start] of [
     const totalOf = { prefix: payee, sum: "price" } as const;
     await check("a search", async () => (await client.total("seat", totalOf)).sum);
     await check("a new watch of state", async () => (await nextOf(get(payee).watch())()).price);
+    await check("an export", async () => {
+      const entries = await Array.fromAsync(node("b").exportState(["seat"]));
+      return entries.find(({ key }) => key === payee)!.state["price"];
+    });
+    await check("a report", async () => {
+      const copy = await reportOf(node("a").parts, "b", "copy", ["seat", payee, "true"]);
+      return (copy!.state as { price: number }).price;
+    });
     const state = await synced(get(payee).watch());
     await check("a watch of state", async () => (await state())!.price);
     const own = await synced(get(payee).watch("price"));
@@ -65,3 +75,29 @@ for (const [where, start] of [
     seats.assertNoDefects();
   });
 }
+
+test("a job's step meets a key that an answered transaction has made", async () => {
+  const { run, time, node, get, keyOn, prices } = await openSeats(3, {}, { bucket: undefined });
+  const payee = keyOn("b");
+  intercept(node("a"), ({ type }, send) =>
+    type === "apply" ? void time.sleep(300).then(send) : send(),
+  );
+  await run(get(keyOn("a")).plainly(code((ctx) => ctx.get(seat, payee).add(1))));
+  const { requests, partitions, clusterNow } = node("a").parts;
+  const step = {
+    ...{ action: "delete", functionName: "seat", prefix: payee, isOneKey: true, isDryRun: false },
+    ...{ id: "job", handler: "", principal: "", input: new Uint8Array(), limit: 10, after: "" },
+    ...{ since: clusterNow(), partition: partitions.partitionOf(`seat/${payee}`) },
+  } as const;
+  await run(requests.ask("b", stepOperation, step, { timeoutMs: 5_000 }));
+  assert.deepEqual(await prices([payee]), [0]);
+});
+
+test("a stuck transaction holds up only the exports of its own functions", async () => {
+  const { run, cluster, node, get, keyOn } = await openSeats(3, {}, { bucket: undefined });
+  const pay = code((ctx) => ctx.get(seat, keyOn("b")).add(1));
+  await run(stall(cluster.running(), "decided", () => get(keyOn("a")).plainly(pay)));
+  const exported = (name: string) => run(Array.fromAsync(node("b").exportState([name])));
+  assert.deepEqual(await exported("merging"), []);
+  await assert.rejects(exported("seat"), { code: "unavailable" });
+});

@@ -171,6 +171,35 @@ test("a refusal that is undone lets no later call of its client pass", async () 
   assert.deepEqual(answers, ["first", "failed_precondition", "last"]);
 });
 
+test("an idempotency key is not refused for a call that is undone", async () => {
+  const { run, time, payer, stopHolding, pay, ...seats } = await openHeld();
+  const keyed = (timeoutMs: number) => seats.get(payer).with({ idempotencyKey: "once", timeoutMs });
+  const failed = assert.rejects(keyed(300).plainly(code(pay)), { code: "deadline_exceeded" });
+  await time.sleep(50);
+  stopHolding();
+  const [, answer] = await run(Promise.all([failed, keyed(5_000).plainly(peek)]));
+  assert.equal(answer, 0);
+});
+
+test("a query waits for few of the intents that are to come for a hot key", async () => {
+  const { run, time, node, payee, stopHolding, ...seats } = await openHeld();
+  stopHolding();
+  const pay = code((ctx) => ctx.get(seat, payee).add(1));
+  const desks = Array.from({ length: 30 }, (_, at) => seats.keyOn("a", `d${at}-`, "", "desk"));
+  let paidCount = 0;
+  const paid = desks.map((key) =>
+    node("a")
+      .get<typeof desk>("desk", key)
+      .atomically(pay)
+      .then(() => (paidCount += 1)),
+  );
+  await run(Promise.race(paid));
+  await time.sleep(20);
+  const before = paidCount;
+  assert.ok((await run(seats.get(payee).price())) <= before + 4 && before < 20);
+  await run(Promise.all(paid));
+});
+
 test("no handler begins on a change whose intent goes into a ledger", async () => {
   const seats = await openSeats(3);
   const payee = seats.keyOn("b");

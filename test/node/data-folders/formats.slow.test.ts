@@ -116,7 +116,7 @@ describe("the samples", { concurrency: 8 }, () => {
     });
   }
 
-  for (const format of ["format-5", "0.5.0", "0.6.0", "0.8.0"]) {
+  for (const format of ["format-5", "0.5.0", "0.6.0", "0.8.0", "0.9.0"]) {
     test(`open transactions are resolved from data folders of ${format}`, async (t) => {
       const [node] = await open(t, `ledgers/${format}`, ledgers.functionsThat());
       assert.deepEqual(await ledgers.balancesAt(node!), [-1, 1, 0, 0]);

@@ -97,7 +97,7 @@ async function* batchesOf(
 ): AsyncGenerator<Entity[]> {
   let copies: Entity[] = [];
   let bytes = 0;
-  await runtime.hooks.transactor?.settle(partition);
+  await runtime.hooks.transactor?.settle(partition, [`${functionName}/`]);
   for await (const [, entity] of walkKeys(runtime, { functionName, partition, after })) {
     if (entity.isBlank || entity.isReserved || entity.hasExpired(runtime.expiryNow())) continue;
     copies.push(entity.clone());
