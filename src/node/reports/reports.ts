@@ -58,7 +58,7 @@ const timeoutMs = 5_000;
  */
 const shortTimeoutMs = 2_000;
 /** How long a report about keys waits for the transactions that are committing. */
-const openChangesWaitMs = 250;
+const openChangesWaitMs = 750;
 const lackingLooks = 5;
 const lackingLookMs = 100;
 

@@ -26,9 +26,9 @@ export const proof: Proof = {
     const plant = options.control ? Plant.create() : undefined;
     try {
       plant?.change(
-        "src/features/transactions/intents.ts",
-        "commitsOfIntent(open, held.intent)",
-        "[]",
+        "src/commitment/shares.ts",
+        "const { attempt, decider, places, noteIds } = share;",
+        "const { attempt, decider, places, noteIds } = share; for (const one of places) one.commits = [];",
       );
       await using cluster = await DurableCluster.start({
         functionsFile,

@@ -31,7 +31,7 @@ const needs: readonly Need[] = [
   [(s) => s.transactionBurstCount > 0, /transaction/],
   [
     (s) => s.transferBurstCount > 0 && s.faults[0] === "ambush",
-    /^decisions-|^intents-|^read-locks-/,
+    /^decisions-|^intents-|^lines-|^read-locks-/,
   ],
   [(s) => s.flowBurstCount > 0, /batch/],
   [(s) => s.motionCallCount > 0, /events|^relays-|^leases-|^searches-skip/],
