@@ -342,7 +342,7 @@ exports.floors = {
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */
 exports.featureUses = {
   backup: ["timers", "events", "deploy", "migration", "search", "tasks", "unique"],
-  broadcast: ["documents", "watch"],
+  broadcast: ["documents", "watch", "transactions"],
   bucket: ["backup", "deploy"],
   connectors: ["events"],
   deploy: ["migration", "search"],
@@ -356,7 +356,7 @@ exports.featureUses = {
   search: ["watch", "migration", "transactions"],
   tasks: ["timers", "events", "expiry", "search"],
   transactions: ["events"],
-  watch: ["migration"],
+  watch: ["migration", "transactions"],
 };
 
 /** Names that stand for time, chance, the process or the network, and what to use instead. */

@@ -11,10 +11,11 @@ import type { Note } from "../wire/replication-messages.ts";
 import type { DecideStep, LockReport, Step } from "../wire/step-messages.ts";
 import { Decisions } from "./decisions.ts";
 import { NoteRoom } from "./note-room.ts";
-import type { Host, Key } from "./ports.ts";
+import type { Host } from "./ports.ts";
+import type { Key } from "./types.ts";
 import { Receipts } from "./receipts.ts";
 import { Round, type Plan, type RoundListener } from "./round.ts";
-import { Share } from "./share.ts";
+import { Share } from "./line.ts";
 import { Shares } from "./shares.ts";
 import { Arrival, StepQueue, type Work } from "./step-queue.ts";
 

@@ -3,8 +3,9 @@ import { assert } from "../model/assert.ts";
 import type { EntityName, NodeId } from "../model/ids.ts";
 import type { Note } from "../wire/replication-messages.ts";
 import type { NoteRoom } from "./note-room.ts";
-import type { Confirmation, Host, Key, Waiter } from "./ports.ts";
-import type { Share } from "./share.ts";
+import type { Host } from "./ports.ts";
+import type { Confirmation, Key, Waiter } from "./types.ts";
+import type { Share } from "./line.ts";
 import type { StepQueue } from "./step-queue.ts";
 
 /** How long a decision waits for receipts, before it asks each key's primary. */

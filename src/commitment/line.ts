@@ -2,10 +2,11 @@
  * The changes that wait for a key, in the order in which they were made. Each may build on those ahead
  * of it, so it leaves after them, and is undone with them (rule T13).
  */
+import type { OwnAcks } from "../model/acks.ts";
+import type { EntityName, NodeId } from "../model/ids.ts";
 import type { StateCommit } from "../state/commit.ts";
 import type { Entity } from "../state/entity.ts";
-import type { Key } from "./ports.ts";
-import type { Share } from "./share.ts";
+import type { Key, Waiter } from "./types.ts";
 
 /** Nothing builds on a longer line, so that a fault undoes a bounded amount of work. */
 const placesMax = 256;
@@ -17,15 +18,16 @@ const intentsMax = 2;
 /** The line's state is made anew after this many places, because it never forgets old call records. */
 const shownMax = 64;
 
-/** The state that a key had when a change was made on it. */
-export interface Basis {
+/** Some commits of a key, and the state on which they were made. */
+export interface Made {
+  readonly commits: readonly StateCommit[];
   readonly incarnation: number;
   /** The last sequence number of the primary's writer. */
   readonly sequence: number;
 }
 
 /** What one attempt does to one key. A place without commits only holds back an answer. */
-export class Place implements Basis {
+export class Place implements Made {
   readonly share: Share;
   readonly line: Line;
   /** Rises from one place of a line to the next. */
@@ -38,13 +40,13 @@ export class Place implements Basis {
   /** What the node around keeps about the place. */
   owner: unknown = undefined;
 
-  constructor(share: Share, line: Line, basis: Basis, commits: Place["commits"], isFirm: boolean) {
+  constructor(share: Share, line: Line, made: Made, isFirm: boolean) {
     this.share = share;
     this.line = line;
     this.number = ++line.addedCount;
-    this.incarnation = basis.incarnation;
-    this.sequence = basis.sequence;
-    this.commits = commits;
+    this.incarnation = made.incarnation;
+    this.sequence = made.sequence;
+    this.commits = made.commits;
     this.isFirm = isFirm;
   }
 }
@@ -144,5 +146,73 @@ export class Line {
     if (at === 0) this.isStuck = false;
     this.#shown = undefined;
     this.#shownCount = 0;
+  }
+}
+
+export type Stage =
+  "waiting" | "storing" | "stored" | "applying" | "discarding" | "deciding" | "over";
+
+const none: readonly never[] = [];
+
+/**
+ * All that one attempt changes in one partition. It takes one position, once each of its places is
+ * first in its line.
+ *
+ *     an intent     waiting ─▶ storing ─▶ stored ─▶ applying or discarding ─▶ over
+ *     a decision    waiting ─▶ deciding ─────────────────────────────────────▶ over
+ *
+ * Until its intent is stored or its decision appended, a share may be undone at any time.
+ */
+export class Share {
+  /** The id of the attempt, or "" for a handler that calls nobody. */
+  readonly attempt: string;
+  /** One of the share's keys. If the share decides, this is the decider. */
+  readonly key: Key;
+  /** The term in which the changes were made, or in which their intent was found. */
+  readonly leadership: object;
+  readonly coordinator: NodeId;
+  readonly places: Place[] = [];
+  stage: Stage = "waiting";
+  /** How many sweeps have found the share. */
+  sweepCount = 0;
+  /** When it was made, or found. */
+  madeAt = 0;
+  /** Hears when the share's commits are confirmed with `acks`, or that they never will be. */
+  waiter: Waiter | undefined = undefined;
+  acks: OwnAcks = "kept";
+
+  /** The key that decides an intent. */
+  decider: EntityName = "";
+  /** Hears when the intent is safe, or that it never will be. */
+  onStored: Waiter | undefined = undefined;
+  /** The ids of the notes that hold the intent. There are none if it is in the ledgers of its keys. */
+  noteIds: readonly number[] = none;
+  /** The room that those notes take. */
+  noteBytes = 0;
+  /** Whether a question to the decider is under way. */
+  isAsking = false;
+  /** The node that waits to hear that the intent is safely applied, or "". */
+  receiptTo: NodeId = "";
+
+  /** The keys that have the intents of a decision, and the nodes that have stored them. */
+  written: readonly EntityName[] = none;
+  nodes: readonly NodeId[] = none;
+
+  constructor(attempt: string, key: Key, leadership: object, coordinator: NodeId) {
+    this.attempt = attempt;
+    this.key = key;
+    this.leadership = leadership;
+    this.coordinator = coordinator;
+  }
+
+  /** Whether the partition holds the share's intent, so that only its decider can end it. */
+  get isStored(): boolean {
+    const { stage } = this;
+    return stage === "stored" || stage === "applying" || stage === "discarding";
+  }
+
+  get isFirst(): boolean {
+    for (const place of this.places) if (place.line.places[0] !== place) return false;
+    return true;
   }
 }

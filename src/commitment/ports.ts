@@ -1,45 +1,9 @@
 /** What the commitment of transactions needs from the node around it. */
 import type { OwnAcks } from "../model/acks.ts";
-import type { EntityName, NodeId, PartitionId, WriterId } from "../model/ids.ts";
-import type { StateCommit } from "../state/commit.ts";
-import type { Entity } from "../state/entity.ts";
-import type { NoteChanges } from "../wire/replication-messages.ts";
+import type { EntityName, NodeId, PartitionId } from "../model/ids.ts";
 import type { LockReport, PrepareStep, Step } from "../wire/step-messages.ts";
 import type { Line, Place } from "./line.ts";
-
-export interface Key {
-  readonly name: EntityName;
-  readonly partition: PartitionId;
-}
-
-/** The newest state of a key in its primary's log. */
-export interface Opened {
-  readonly entity: Entity;
-  readonly writer: WriterId;
-  readonly usedUp: number;
-  /** Identifies the primary's term. */
-  readonly leadership: object;
-}
-
-export type Confirmation =
-  | {
-      readonly type: "ok";
-      readonly copies: number;
-      readonly synced: boolean;
-      readonly degraded: boolean;
-    }
-  | { readonly type: "indeterminate" }
-  /** The change has waited in a line, and will never take effect. */
-  | { readonly type: "undone" };
-
-export interface Waiter {
-  /** Whether no caller waits for the outcome, so that it may wait long for slow disks. */
-  readonly isUnattended?: boolean;
-  confirmed(confirmation: Confirmation): void;
-}
-
-/** What a decider says of an attempt. */
-export type Verdict = "committed" | "aborted" | "open";
+import type { Entry, Key, Opened, Verdict, Waiter } from "./types.ts";
 
 /** The partitions that this node leads. */
 export interface Logs {
@@ -49,14 +13,8 @@ export interface Logs {
   /** Returns `undefined` if the key takes no commit now. */
   open(key: Key): Opened | undefined;
   nextNoteId(partition: PartitionId): number;
-  /** Gives some commits of the key's partition one position, together with a change to its notes. */
-  append(
-    key: Key,
-    commits: readonly StateCommit[],
-    notes: NoteChanges | undefined,
-    acks: OwnAcks,
-    waiter: Waiter | undefined,
-  ): void;
+  /** Appends to the log of the key's partition. */
+  append(key: Key, entry: Entry, acks: OwnAcks, waiter: Waiter | undefined): void;
   /** Has a majority confirm the term of the key's partition, and its log so far. */
   confirm(key: Key, acks: OwnAcks, waiter: Waiter): void;
   /** Waits until the log of the key's partition so far is safe. That takes no position unless disks must be asked. */

@@ -4,8 +4,9 @@
  */
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import type { Applied } from "../wire/step-messages.ts";
-import type { Host, Key } from "./ports.ts";
-import type { Share } from "./share.ts";
+import type { Host } from "./ports.ts";
+import type { Key } from "./types.ts";
+import type { Share } from "./line.ts";
 import type { StepQueue } from "./step-queue.ts";
 
 /** A round begins early once so many keys wait for it, which bounds the decisions that are kept. */

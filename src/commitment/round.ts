@@ -2,7 +2,7 @@
 import type { EntityName, NodeId } from "../model/ids.ts";
 import type { SeenPosition } from "../model/log-position.ts";
 import type { PreparedStep, Validation } from "../wire/step-messages.ts";
-import type { Confirmation, Waiter } from "./ports.ts";
+import type { Confirmation, Waiter } from "./types.ts";
 import type { StepQueue } from "./step-queue.ts";
 
 /** Names what an attempt holds on a node. If the node loses that, a later branch has another id. */
@@ -96,9 +96,9 @@ export class Round implements Waiter {
   /** Takes the confirmation of the root's own intent. */
   confirmed(confirmation: Confirmation): void {
     this.#queue.push(() => {
-      if (confirmation.type !== "ok" || confirmation.degraded) return this.fail("");
       this.#awaitsRoot = false;
-      this.#goOn();
+      if (confirmation.type === "ok" && !confirmation.degraded) this.#goOn();
+      else this.fail("");
     });
   }
 

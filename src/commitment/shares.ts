@@ -10,11 +10,11 @@ import { commitsOfIntent } from "../state/intent-commits.ts";
 import { ledgerCommit } from "../state/ledger-commit.ts";
 import type { Note } from "../wire/replication-messages.ts";
 import type { Decisions } from "./decisions.ts";
-import { Place, type Basis } from "./line.ts";
+import { Place, Share, type Made, type Stage } from "./line.ts";
 import { noteBytesMax, type NoteRoom } from "./note-room.ts";
-import type { Confirmation, Host, Key, Opened, Waiter } from "./ports.ts";
+import type { Host } from "./ports.ts";
+import type { Confirmation, Entry, Key, Opened, Waiter } from "./types.ts";
 import type { Receipts } from "./receipts.ts";
-import { Share, type Stage } from "./share.ts";
 import type { StepQueue } from "./step-queue.ts";
 
 /** After this many sweeps, and again, a share asks whether its attempt has ended without a word. */
@@ -64,7 +64,8 @@ export class Shares {
 
   /** Begins a share. Its places must follow before anything else happens. */
   begin(attempt: string, key: Key, leadership: object, coordinator: NodeId): Share {
-    const share = new Share(attempt, key, leadership, coordinator, this.#host.now());
+    const share = new Share(attempt, key, leadership, coordinator);
+    share.madeAt = this.#host.now();
     if (this.#byAttempt.get(attempt)?.push(share) === undefined)
       this.#byAttempt.set(attempt, [share]);
     this.#host.sweepSoon();
@@ -75,9 +76,9 @@ export class Shares {
    * Puts the commits of a key at the end of its line. The caller must have the key alone.
    * @param isFirm whether a later handler may run on them
    */
-  place(share: Share, key: Key, basis: Basis, commits: Place["commits"], isFirm: boolean): Place {
+  place(share: Share, key: Key, made: Made, isFirm: boolean): Place {
     const line = this.#host.lineOf(key);
-    const place = new Place(share, line, basis, commits, isFirm);
+    const place = new Place(share, line, made, isFirm);
     line.places.push(place);
     share.places.push(place);
     this.#host.placed(place);
@@ -138,8 +139,8 @@ export class Shares {
     share.noteIds = noteId === undefined ? none : [noteId];
     share.sweepCount = sweepsPerQuestion - 1;
     const commits = intent.commits.map((commit) => StateCommit.decode(commit));
-    const basis = { incarnation: intent.incarnation, sequence: NaN };
-    this.place(share, key, basis, commits, false).line.intentCount += 1;
+    const made = { commits, incarnation: intent.incarnation, sequence: NaN };
+    this.place(share, key, made, false).line.intentCount += 1;
     this.inheritedCount += 1;
   }
 
@@ -151,22 +152,28 @@ export class Shares {
 
   /** Takes a share's next step, if it has one and is first in its lines. */
   review(share: Share): void {
-    const { stage, key, places } = share;
+    const { stage, key } = share;
     if (stage === "over") return;
     if (this.#host.leadershipOf(key.partition) !== share.leadership) return this.#lose(share);
     if (stage === "waiting" || stage === "stored" || !share.isFirst) return;
-    const opened: Opened[] = [];
-    for (const place of places) {
-      const open = this.#host.open(place.line.key);
-      // A stored intent must wait, and a sweep tries again.
-      if (open === undefined) return share.isStored ? undefined : this.undo(share);
-      if (!share.isStored && !isBasis(place, open)) return this.undo(share);
-      opened.push(open);
-    }
+    const opened = this.#open(share);
+    // A stored intent must wait, and a sweep tries again.
+    if (opened === undefined) return share.isStored ? undefined : this.undo(share);
     if (stage === "storing") this.#store(share, opened);
     else if (stage === "deciding") this.#decide(share, opened);
     else if (stage === "applying") this.#apply(share, opened);
     else this.#discard(share, opened);
+  }
+
+  /** Opens the keys of a share, unless one of them cannot take its commits now. */
+  #open({ places, isStored }: Share): Opened[] | undefined {
+    const opened: Opened[] = [];
+    for (const place of places) {
+      const open = this.#host.open(place.line.key);
+      if (open === undefined || !(isStored || isBasis(place, open))) return undefined;
+      opened.push(open);
+    }
+    return opened;
   }
 
   #store(share: Share, opened: readonly Opened[]): void {
@@ -191,13 +198,13 @@ export class Shares {
     if (host.hasNotes && this.#parts.room.take(key.partition, bytes)) {
       share.noteIds = added.map(({ id }) => id);
       share.noteBytes = bytes;
-      return host.append(key, none, { added, dropped: none }, "kept", onStored);
+      return host.append(key, { commits: none, notes: { added, dropped: none } }, "kept", onStored);
     }
     for (const place of places) this.#loosen(place);
     const commits = opened.map((open, at) =>
       ledgerCommit(open, intentId, intentValue(intents[at]!)),
     );
-    host.append(key, commits, undefined, "kept", onStored);
+    host.append(key, { commits, notes: undefined }, "kept", onStored);
   }
 
   #decide(share: Share, opened: readonly Opened[]): void {
@@ -207,7 +214,7 @@ export class Shares {
     let commits: StateCommit[] = [];
     for (const place of places) commits = commits.concat(place.commits);
     if (written.length === 0) {
-      if (commits.length > 0) this.#append(share, commits, undefined, acks, waiter);
+      if (commits.length > 0) this.#append(share, { commits, notes: undefined }, acks, waiter);
       else {
         host.confirm(key, acks, waiter);
         this.#leave(share);
@@ -219,7 +226,12 @@ export class Shares {
     const note = isNote ? { id: host.nextNoteId(key.partition), bytes } : undefined;
     if (note === undefined) commits = this.#withLedgerEntry(share, commits, opened);
     const decision = this.#parts.decisions.add(share, note, waiter);
-    this.#append(share, commits, note && { added: [note], dropped: none }, acks, decision);
+    this.#append(
+      share,
+      { commits, notes: note && { added: [note], dropped: none } },
+      acks,
+      decision,
+    );
   }
 
   /** Adds a decision to the ledger of its decider. */
@@ -261,16 +273,10 @@ export class Shares {
     }
     const notes = noteIds.length > 0 ? { added: none, dropped: noteIds } : undefined;
     if (share.receiptTo !== "") this.#parts.receipts.add(share);
-    if (share.waiter !== undefined)
-      return this.#append(share, commits, notes, share.acks, this.#waiterOfCommits(share));
-    const isAwaited = places.some((place) => this.#host.hasAfterCommit(place));
-    this.#append(
-      share,
-      commits,
-      notes,
-      "majority",
-      isAwaited ? this.#waiterOfCommits(share) : undefined,
-    );
+    const hasCaller = share.waiter !== undefined;
+    const isAwaited = hasCaller || places.some((place) => this.#host.hasAfterCommit(place));
+    const waiter = isAwaited ? this.#waiterOfCommits(share) : undefined;
+    this.#append(share, { commits, notes }, hasCaller ? share.acks : "majority", waiter);
   }
 
   /** Passes the confirmation of a share's commits to its waiter, and then to its places. */
@@ -291,20 +297,14 @@ export class Shares {
     this.discardedCount += 1;
     const commits = isNoted ? none : opened.map((open) => ledgerCommit(open, intentId));
     const notes = isNoted ? { added: none, dropped: noteIds } : undefined;
-    this.#host.append(key, commits, notes, "majority", undefined);
+    this.#host.append(key, { commits, notes }, "majority", undefined);
     this.#cut([share]);
   }
 
-  #append(
-    share: Share,
-    commits: readonly StateCommit[],
-    notes: Parameters<Host["append"]>[2],
-    acks: OwnAcks,
-    waiter: Waiter | undefined,
-  ): void {
+  #append(share: Share, entry: Entry, acks: OwnAcks, waiter: Waiter | undefined): void {
     assert(share.isFirst, "T13: only the first of a line leaves it");
     for (const place of share.places) this.#host.appending(place);
-    this.#host.append(share.key, commits, notes, acks, waiter);
+    this.#host.append(share.key, entry, acks, waiter);
     this.#leave(share);
   }
 
@@ -338,6 +338,19 @@ export class Shares {
    * @param lost the share whose outcome is unknown
    */
   #cut(doomed: Share[], lost?: Share): void {
+    const cut = this.#takeOut(doomed);
+    for (const share of cut) {
+      share.onStored?.confirmed(undone);
+      share.waiter?.confirmed(share === lost ? indeterminate : undone);
+      this.#abortIntents(share);
+    }
+    const places = cut.flatMap((share) => share.places);
+    for (const { commits, line } of places) if (commits.length > 0) this.#host.spoil(line.key);
+    for (const place of places) this.#left(place, place.share === lost ? "lost" : "undone");
+  }
+
+  /** Takes shares and those behind them out of their lines, and returns them all. */
+  #takeOut(doomed: Share[]): Share[] {
     const [cut, givenCount] = [[] as Share[], doomed.length];
     for (const [at, share] of doomed.entries()) {
       if (share.stage === "over") continue;
@@ -349,14 +362,7 @@ export class Shares {
         place.line.remove(place);
       }
     }
-    for (const share of cut) {
-      share.onStored?.confirmed(undone);
-      share.waiter?.confirmed(share === lost ? indeterminate : undone);
-      this.#abortIntents(share);
-    }
-    const places = cut.flatMap((share) => share.places);
-    for (const { commits, line } of places) if (commits.length > 0) this.#host.spoil(line.key);
-    for (const place of places) this.#left(place, place.share === lost ? "lost" : "undone");
+    return cut;
   }
 
   /** Tells the intents of a decision that it will never be made. */

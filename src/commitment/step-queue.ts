@@ -5,7 +5,7 @@
 import type { NodeId } from "../model/ids.ts";
 import type { Step } from "../wire/step-messages.ts";
 import type { Host } from "./ports.ts";
-import type { Share } from "./share.ts";
+import type { Share } from "./line.ts";
 
 /** A step with its sender. */
 export class Arrival {

@@ -14,9 +14,8 @@ import { BatchRun as QueryRun, KeyQuery } from "../features/search/pages/batch.t
 import { Attempt } from "../features/transactions/attempt.ts";
 import { Branch } from "../features/transactions/branch.ts";
 import { Decision } from "../commitment/decisions.ts";
-import { Line as ChangeLine, Place as ChangePlace } from "../commitment/line.ts";
+import { Line as ChangeLine, Place as ChangePlace, Share } from "../commitment/line.ts";
 import { Round } from "../commitment/round.ts";
-import { Share } from "../commitment/share.ts";
 import { Arrival } from "../commitment/step-queue.ts";
 import { PlaceOwner } from "../features/transactions/places.ts";
 import { Preparation } from "../features/transactions/preparation.ts";

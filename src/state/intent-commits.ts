@@ -13,7 +13,10 @@ import type { Operation } from "./operation.ts";
 import { retarget } from "./retarget.ts";
 
 /** Returns the commits that make an intent's changes. They also remove the intent from a ledger. */
-export function commitsOfIntent({ entity, writer, usedUp }: Target, intent: Intent): StateCommit[] {
+export function commitsOfIntent(
+  { entity, writer, usedUp }: Target<Entity>,
+  intent: Intent,
+): StateCommit[] {
   const state = intent.commits.length > 1 ? entity.clone() : entity;
   let madeOn = intent.incarnation;
   return intent.commits.map((stored, index) => {
@@ -39,6 +42,10 @@ function incarnationAfter(present: number, from: number, to: number): number {
   return isAlike || to % 2 === 1 ? present : present + 1;
 }
 
+function retargeted(stored: ReturnType<typeof migrationIn>, entity: Entity): typeof stored {
+  return stored && { ...stored, operations: retarget(stored.operations, stored, entity) };
+}
+
 function operationsOf(
   original: StateCommit,
   dot: Pick<StateCommit, "writer" | "sequence">,
@@ -46,19 +53,17 @@ function operationsOf(
   keepsContents: boolean,
 ): Operation[] {
   const stored = migrationIn(original.operations);
-  const migration = stored && {
-    ...stored,
-    operations: retarget(stored.operations, stored, entity),
-  };
+  const migration = retargeted(stored, entity);
   const ofFeed: Operation[] = [];
   const others: Operation[] = [];
   for (const operation of original.operations) {
-    if ("path" in operation && operation.path[0] === ledgerField) continue;
+    const field = "path" in operation ? operation.path[0] : undefined;
+    if (field === ledgerField) continue;
     if (operation.type === "park") {
       // The parked send belongs to this same commit, so its number moves with the commit's sequence.
       const number = operation.number + (dot.sequence - original.sequence) * sendsPerCommitMax;
       others.push({ ...operation, writer: dot.writer, number });
-    } else if ("path" in operation && operation.path[0] === feedField) ofFeed.push(operation);
+    } else if (field === feedField) ofFeed.push(operation);
     else if (operation !== stored && operation.type !== "retire") others.push(operation);
   }
   const { feedIfAny: contents, context } = entity;

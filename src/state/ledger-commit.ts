@@ -2,13 +2,15 @@
 import type { WriterId } from "../model/ids.ts";
 import type { Value } from "../model/value.ts";
 import { StateCommit } from "./commit.ts";
-import type { Entity } from "./entity.ts";
+import type { EntityParts } from "./entity-parts.ts";
 import { neverChanged } from "./housekeeping.ts";
 import { ledgerChange } from "./envelope/ledger.ts";
 
+type Written = EntityParts & { sequenceOf(writer: WriterId): number };
+
 /** An entity, and the writer that numbers its next commit. */
-export interface Target {
-  readonly entity: Entity;
+export interface Target<E = Written> {
+  readonly entity: E;
   readonly writer: WriterId;
   /** The highest sequence number that the writer may have used on a reaped entity of that name. */
   readonly usedUp: number;

@@ -121,10 +121,13 @@ function performApart(parts: EntityParts, commit: StateCommit, operation: ApartO
   if (operation.type === "remove") part.remove(path, removal);
   else {
     const entry = entryOf(commit, operation);
-    const isPacked = path[0] === feedField && isSmallEvent(entry);
-    part.write(path, removal, isPacked ? new PackedCell(entry, encodeValue(entry.value)) : entry);
+    part.write(path, removal, isOfFeed ? packedIfSmall(entry) : entry);
   }
   if (parts.ledgerIfAny?.fieldCount === 0) parts.ledgerIfAny = undefined;
+}
+
+function packedIfSmall(event: EntryFields): EntryFields {
+  return isSmallEvent(event) ? new PackedCell(event, encodeValue(event.value)) : event;
 }
 
 function entryOf(commit: StateCommit, write: WriteOperation): EntryFields {

@@ -79,7 +79,7 @@ const dependents: Readonly<Record<string, readonly string[]>> = {
   migrationFeature: ["watchFeature", "searchFeature", "rowsFeature"],
   watchFeature: ["searchFeature", "rowsFeature"],
   searchFeature: ["rowsFeature"],
-  openChangesFeature: ["searchFeature", "rowsFeature", "transactionsFeature"],
+  openChangesFeature: ["watchFeature", "searchFeature", "rowsFeature", "transactionsFeature"],
   timersFeature: ["expiryFeature", "backupFeature", "bucketFeature"],
   backupFeature: ["bucketFeature"],
   eventsFeature: ["tasksFeature", "transactionsFeature", "connectorsFeature"],

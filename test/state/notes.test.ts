@@ -24,12 +24,12 @@ const decisionNote = fc.tuple(text, text, fc.array(text)).map(([decider, attempt
   contents: { type: "decision", attempt, keys },
 }));
 
-test("a note reads back whole, and none of its beginnings reads at all", () => {
+test("a note reads back whole, and none of its beginnings reads at all", async () => {
   const property = fc.property(fc.oneof(intentNote, decisionNote), fc.nat(), (note, cut) => {
     const { bytes, contents } = note;
     assert.deepEqual(decodeNote(bytes), contents);
     assert.equal(isIntentNote(bytes), contents.type === "intent");
     assert.throws(() => decodeNote(bytes.subarray(0, cut % bytes.length)), MalformedBytes);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

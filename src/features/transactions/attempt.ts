@@ -306,7 +306,7 @@ export class Attempt implements RootPart, CallingPart, Holder, Committed {
       this.#forgetIfDropped(local);
     }
     const keys = this.#home === undefined ? own : [...own, ...this.#home.keys];
-    this.#rootCommit = new RootCommit(this.#host, turn, this, keys, decider);
+    this.#rootCommit = new RootCommit(this.#host, turn, this, { keys, decider });
   }
 
   readonly #hasLine = ({ address }: { readonly address: EntityAddress }): boolean =>

@@ -1,6 +1,6 @@
 /** Begins transactions, answers for their roots, and makes other turns wait while they commit. */
 import type { Commitment } from "../../commitment/commitment.ts";
-import type { Verdict } from "../../commitment/ports.ts";
+import type { Verdict } from "../../commitment/types.ts";
 import { assert } from "../../model/assert.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
@@ -129,9 +129,12 @@ export class Coordinator implements Transactor, Coordination {
       this.commitment.shares.inherit(turn.request.address, open.leadership, intent);
     if (isQuery && !isTransaction) return this.#admitsQuery(turn, open);
     if (!isQuery && !this.#admitsHandler(turn, open)) return false;
-    if (!isTransaction) return true;
+    return !isTransaction || this.#admitsRoot(turn);
+  }
+
+  #admitsRoot(turn: Turn): boolean {
     const attempt = (turn.part ??= this.#begin(turn)) as Attempt;
-    return !isQuery || turn.isStateless || attempt.lockRoot();
+    return !turn.operation.isQuery || turn.isStateless || attempt.lockRoot();
   }
 
   #admitsQuery(turn: Turn, open: OpenEntity): boolean {
@@ -184,14 +187,17 @@ export class Coordinator implements Transactor, Coordination {
     if (turn.operation.isTransaction === true || turn.part !== undefined) throw notServed(turn);
     const { address, metadata } = turn.request;
     if (!degraded && !metadata.inSession && metadata.readFrom !== 1) return true;
-    const replica = this.runtime.partitions.replica(address.partition);
-    // With many copies, the position that has dropped the note may not be committed yet.
-    const isOpen =
-      hasIntent(entity) ||
-      replica?.notesOf(address.name).some(({ bytes }) => isIntentNote(bytes)) === true ||
-      (!degraded && replica?.awaitsCommit(address.name, replica.position) === true);
-    if (isOpen) throw metadata.readFrom === 1 ? awaitsIntent(turn) : notServed(turn);
+    if (hasIntent(entity) || this.#mayHaveNotedIntent(address, degraded))
+      throw metadata.readFrom === 1 ? awaitsIntent(turn) : notServed(turn);
     return true;
+  }
+
+  #mayHaveNotedIntent({ name, partition }: EntityAddress, degraded: boolean): boolean {
+    const replica = this.runtime.partitions.replica(partition);
+    if (replica === undefined) return false;
+    if (replica.notesOf(name).some(({ bytes }) => isIntentNote(bytes))) return true;
+    // With many copies, the position that has dropped the note may not be committed yet.
+    return !degraded && replica.awaitsCommit(name, replica.position);
   }
 
   /** Has a key apply the intent of an attempt whose decision is safe, and resolves once it is safely rid of that. */

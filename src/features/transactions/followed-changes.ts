@@ -3,10 +3,13 @@
  * transaction has run on are decided (rule T13).
  */
 import type { Ask, AskEnd, AskRequest } from "../../runtime/turns/ports.ts";
-import type { Coordination } from "./attempt.ts";
 import { locksLost } from "./failures.ts";
-import { followedRequest, type BranchName } from "./messages.ts";
+import { followedRequest, type BranchName, type Ticket } from "./messages.ts";
 import type { Services } from "./services.ts";
+
+interface Running {
+  get(attempt: string): { readonly ticket: Ticket } | undefined;
+}
 
 /** Stands for the root's own key in place of the id of a branch. */
 export const rootKeyId = "";
@@ -26,7 +29,7 @@ export async function haveHeld(
 
 /** Answers `haveHeld` for one branch. */
 export function hasHeld(
-  { places, branches, running }: Coordination,
+  { places, branches, running }: Services & { readonly running: Running },
   attempt: string,
   id: string,
 ): Promise<boolean> {

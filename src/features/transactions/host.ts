@@ -1,15 +1,15 @@
 /** Gives the commitment of transactions what it needs of this node: its logs, its peers and its keys. */
 import { Commitment } from "../../commitment/commitment.ts";
 import type { Place } from "../../commitment/line.ts";
-import type { Host, Key, Opened, Verdict, Waiter } from "../../commitment/ports.ts";
+import type { Host } from "../../commitment/ports.ts";
+import type { Entry, Key, Opened, Verdict, Waiter } from "../../commitment/types.ts";
 import type { OwnAcks } from "../../model/acks.ts";
+import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, NodeId, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { StateCommit } from "../../state/commit.ts";
+import { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { NoteChanges } from "../../wire/replication-messages.ts";
 import type { LockReport, PrepareStep, Step } from "../../wire/step-messages.ts";
 import { Branches } from "./branches.ts";
 import { KeyLocks } from "./key-locks.ts";
@@ -71,7 +71,7 @@ export class NodeHost implements Host {
 
   open(key: Key): Opened | undefined {
     try {
-      return openLed(this.#runtime, key as EntityAddress);
+      return openLed(this.#runtime, addressOf(key));
     } catch (error) {
       if (error instanceof LatticeError) return undefined;
       throw error;
@@ -82,22 +82,16 @@ export class NodeHost implements Host {
     return this.#runtime.partitions.replica(partition)!.nextNoteId;
   }
 
-  append(
-    key: Key,
-    commits: readonly StateCommit[],
-    notes: NoteChanges | undefined,
-    acks: OwnAcks,
-    waiter: Waiter | undefined,
-  ): void {
-    this.#runtime.store.appendWithNotes!(key as EntityAddress, commits, notes, acks, waiter);
+  append(key: Key, entry: Entry, acks: OwnAcks, waiter: Waiter | undefined): void {
+    this.#runtime.store.appendWithNotes!(addressOf(key), entry, acks, waiter);
   }
 
   confirm(key: Key, acks: OwnAcks, waiter: Waiter): void {
-    this.#runtime.store.confirmTerm(key as EntityAddress, acks, waiter);
+    this.#runtime.store.confirmTerm(addressOf(key), acks, waiter);
   }
 
   confirmLog(key: Key, waiter: Waiter): void {
-    this.#runtime.store.confirm(key as EntityAddress, "kept", waiter);
+    this.#runtime.store.confirm(addressOf(key), "kept", waiter);
   }
 
   dropNote(partition: PartitionId, id: number): void {
@@ -109,7 +103,7 @@ export class NodeHost implements Host {
       if (draft.entity.ledgerIfAny === undefined) return;
       for (const attempt of attempts) draft.envelope.writeLedger(attempt, undefined);
     };
-    this.#runtime.turns.runInternal(key as EntityAddress, change, done);
+    this.#runtime.turns.runInternal(addressOf(key), change, done);
   }
 
   /** Without a link, a step goes by way of a third node. It may then overtake others, which costs only time. */
@@ -122,13 +116,13 @@ export class NodeHost implements Host {
   }
 
   ask(decider: EntityName, attempt: string, done: (verdict: Verdict | undefined) => void): void {
-    askKey(this.#runtime, decider, outcomeOperation, attempt, (answer) =>
+    askKey(this.#runtime, decider, [outcomeOperation, attempt], (answer) =>
       done(answer as Verdict | undefined),
     );
   }
 
   tell(key: EntityName, attempt: string, done: (isApplied: boolean) => void): void {
-    askKey(this.#runtime, key, applyOperation, attempt, (answer) => done(answer === true));
+    askKey(this.#runtime, key, [applyOperation, attempt], (answer) => done(answer === true));
   }
 
   poll(coordinator: NodeId, attempt: string, done: (isRunning: boolean) => void): void {
@@ -150,7 +144,7 @@ export class NodeHost implements Host {
   }
 
   lineOf(key: Key) {
-    return this.places.lineOf(key as EntityAddress);
+    return this.places.lineOf(key);
   }
 
   placed(place: Place): void {
@@ -181,4 +175,10 @@ export class NodeHost implements Host {
   spoil(key: Key): void {
     this.places.spoil(key.name);
   }
+}
+
+/** Every key that commitment knows has come from this node. */
+function addressOf(key: Key): EntityAddress {
+  assert(key instanceof EntityAddress, "a key is an address");
+  return key;
 }

@@ -108,6 +108,10 @@ export class KeyLocks {
     const lock = locks?.wanted[0];
     if (lock === undefined || queue.running !== undefined || !this.#admit(lock, queue))
       return undefined;
+    assert(
+      lock.mode !== "exclusive" || locks!.held.length === 1,
+      "an exclusive lock has no other beside it",
+    );
     return locks!.wanted.shift();
   }
 
@@ -118,17 +122,11 @@ export class KeyLocks {
     const other = held[0] === lock ? held[1] : held[0];
     if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive")) return false;
     if (lock.mode === "none" && this.#isTurnNext(queue)) return false;
-    // A reader would have to wait for the line at its end, and block the writers meanwhile.
-    const { line } = queue;
-    locks.awaitsLine =
-      line !== undefined && !(mode === "exclusive" && line.isOpen && lock.mayFollow);
-    if (locks.awaitsLine) return false;
-    if (line !== undefined) lock.follows();
+    if (queue.line !== undefined && !follows(lock, mode, queue)) return false;
     if (lock.mode === "none") {
       held.push(lock);
       shedder?.noteGranted(this.#now());
     }
-    assert(mode !== "exclusive" || held.length === 1, "an exclusive lock has no other beside it");
     lock.mode = mode;
     return true;
   }
@@ -168,6 +166,15 @@ export class KeyLocks {
   #now(): number {
     return this.#runtime.platform.clock.now();
   }
+}
+
+/** Lets a lock begin on a key's waiting changes, or notes that it waits for them. */
+function follows(lock: WantedLock, mode: LockMode, { line, locks }: EntityQueue): boolean {
+  // A reader would have to wait for the line at its end, and block the writers meanwhile.
+  const mayFollow = mode === "exclusive" && line!.isOpen && lock.mayFollow;
+  if (mayFollow) lock.follows();
+  else locks!.awaitsLine = true;
+  return mayFollow;
 }
 
 /** Returns the locks on a key, all of which come from this file. */

@@ -80,8 +80,7 @@ export function keyOperation(
 export function askKey(
   { caller, values, addresses }: Runtime,
   name: EntityName,
-  operation: string,
-  attempt: string,
+  [operation, attempt]: readonly [operation: string, attempt: string],
   done: (answer: Value | undefined) => void,
 ): void {
   const { functionName, key } = addresses.ofName(name);

@@ -19,10 +19,10 @@ export function lineStore(runtime: Runtime, { shares }: Commitment, places: Plac
     const share = shares.begin("", address, leadership, self);
     share.waiter = turn;
     share.acks = acks;
-    const basis = { incarnation: entity.incarnation, sequence: entity.sequenceOf(writer) };
+    const made = { commits, incarnation: entity.incarnation, sequence: entity.sequenceOf(writer) };
     const { functionName } = address;
     const code = registry.has(functionName) ? registry.find(functionName) : undefined;
-    places.add(share, address, basis, commits, code);
+    places.add(share, address, made, code);
     shares.decide(share, [], []);
     return true;
   };

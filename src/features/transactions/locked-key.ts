@@ -1,4 +1,5 @@
 /** A key that an attempt locks, with the commits that its calls have made. Both are only in memory. */
+import type { OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import { noop } from "../../model/empty.ts";
 import type { LatticeError } from "../../model/error.ts";
@@ -31,6 +32,8 @@ export interface LockOwner extends Holder {
   readonly hasSlept: boolean;
   /** Whether it has got a lock here while changes were waiting for that key. */
   hasFollowed: boolean;
+  /** Notes a commit that a call has made under one of its locks. */
+  count(commit: StateCommit, acks: OwnAcks): void;
   /** Notes whether something of the branch, such as a lock, is waiting. */
   setWaiting(what: object, isWaiting: boolean): void;
 }

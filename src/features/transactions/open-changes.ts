@@ -5,7 +5,7 @@
  *     it takes a place in its key's line ─▶ its commits are appended ─▶ they are confirmed
  */
 import type { Place } from "../../commitment/line.ts";
-import type { Key } from "../../commitment/ports.ts";
+import type { Key } from "../../commitment/types.ts";
 import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";

@@ -324,8 +324,9 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   #succeed(value: Uint8Array): void {
     const [branch, turn] = [this.branch, this.#turn];
     const error = branch && excessOf(branch);
-    const footprint = this.#footprint(turn?.answer?.hasCommit === true);
-    if (turn !== undefined && (turn.answer?.hasCommit === true || turn.hasAfterCommit))
+    const hasCommit = turn?.answer?.hasCommit === true;
+    const footprint = this.#footprint(hasCommit);
+    if (turn !== undefined && (hasCommit || turn.hasAfterCommit))
       addNew(
         footprint.changed,
         [turn, ...(turn.joined ?? [])].map(({ operation }) => operation.function.name),
@@ -333,10 +334,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     this.#hasSucceeded = error === undefined;
     const hasDrawn = turn?.hasDrawn === true && value.length > 0;
     if (error !== undefined) this.#answer({ type: "fatal", error, footprint });
-    else
-      this.#answer(
-        this.#isSkipped ? { type: "gone", footprint } : { type: "ok", value, hasDrawn, footprint },
-      );
+    else if (this.#isSkipped) this.#answer({ type: "gone", footprint });
+    else this.#answer({ type: "ok", value, hasDrawn, footprint });
   }
 
   /** Undoes what a call has called, before it is refused or runs again. */

@@ -5,7 +5,6 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Confirmation, Confirmed, Store } from "../../runtime/turns/ports.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { endOfIntent, hasIntent } from "../../state/envelope/ledger.ts";
-import type { Branch } from "./branch.ts";
 import type { LockedKey } from "./locked-key.ts";
 import type { Places } from "./places.ts";
 
@@ -20,7 +19,7 @@ export function pendingStore(runtime: Runtime, places: Places): Store {
       const commit = made.withOperations([...made.operations, endOfIntent]);
       const key = keyOf(commit.entity)!;
       key.add(commit);
-      (key.owner as Branch).count(commit, acks);
+      key.owner.count(commit, acks);
     }
     turn.confirmed(atOnce);
   };

@@ -1,13 +1,12 @@
 /** Ties the lines of waiting changes to the queues, locks, searches and moves of their keys. */
 import type { Commitment } from "../../commitment/commitment.ts";
-import { Line, type Basis, type Place } from "../../commitment/line.ts";
-import type { Share } from "../../commitment/share.ts";
+import { Line, type Made, type Place, type Share } from "../../commitment/line.ts";
+import type { Key } from "../../commitment/types.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
 import { EntityQueue } from "../../runtime/turns/entity-queue.ts";
-import type { StateCommit } from "../../state/commit.ts";
 import { locksLost, notLed } from "./failures.ts";
 import { openLed } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
@@ -41,11 +40,11 @@ export class Places {
     return this.#runtime.turns.queues.get(name)?.line as Line | undefined;
   }
 
-  lineOf(address: EntityAddress): Line {
+  lineOf(address: Key): Line {
     const { queues } = this.#runtime.turns;
     let queue = queues.get(address.name);
     if (queue === undefined) queues.set(address.name, (queue = new EntityQueue(address.name)));
-    return (queue.line ??= new Line(address)) as Line;
+    return (queue.line as Line | undefined) ?? (queue.line = new Line(address));
   }
 
   /**
@@ -70,22 +69,21 @@ export class Places {
   add(
     share: Share,
     address: EntityAddress,
-    basis: Basis,
-    commits: readonly StateCommit[],
+    made: Made,
     code: RegisteredFunction | undefined,
   ): Place {
     // A line must drain for a move, and a merge after a split must not be hidden from later handlers.
     const isFirm =
       code?.settings.whenSplit === "refuse" &&
       this.#runtime.moves?.isAwaited(address.partition) !== true;
-    const place = this.#commitment.shares.place(share, address, basis, commits, isFirm);
+    const place = this.#commitment.shares.place(share, address, made, isFirm);
     ownerOf(place).code = code;
     return place;
   }
 
   /** Passes a lock on to a place, and the caller must then release it. */
   addLocked(share: Share, key: LockedKey): void {
-    ownerOf(this.add(share, key.address, key, key.commits, key.code)).key = key;
+    ownerOf(this.add(share, key.address, key, key.code)).key = key;
   }
 
   placed(place: Place): void {
@@ -131,7 +129,7 @@ export class Places {
     const { turns } = this.#runtime;
     const { change } = ownerOf(place);
     const { line } = place;
-    const { name, functionName } = line.key as EntityAddress;
+    const { name, functionName } = line.key;
     this.#delayMoves(place, false);
     if (how !== "appended" && change !== undefined) this.#changes.end(change);
     const queue = turns.queues.get(name);
@@ -144,7 +142,7 @@ export class Places {
   spoil(name: EntityName): void {
     const { turns } = this.#runtime;
     const queue = turns.queues.get(name);
-    for (const lock of queue?.locks?.held ?? []) (lock as LockedKey).spoil();
+    for (const lock of queue?.locks?.held ?? []) lock.spoil();
     if (queue?.running !== undefined) turns.abort(queue.running, locksLost());
   }
 
@@ -160,8 +158,7 @@ export class Places {
   /** Whether code that a deploy has since replaced may have made a waiting change to a function's keys in a partition. */
   holdsReplacedCode(functionName: string, partition: PartitionId): boolean {
     const isReplaced = (place: Place): boolean =>
-      (place.line.key as EntityAddress).functionName === functionName &&
-      ownerOf(place).code?.isReplaced !== false;
+      place.line.key.functionName === functionName && ownerOf(place).code?.isReplaced !== false;
     return this.#commitment.shares.all.some(
       ({ key, places }) => key.partition === partition && places.some(isReplaced),
     );

@@ -1,6 +1,6 @@
 /** The part of one branch in a round of preparing: it passes its changes to their lines, and then validates its reads. */
-import type { Confirmation, Waiter } from "../../commitment/ports.ts";
-import type { Share } from "../../commitment/share.ts";
+import type { Confirmation, Waiter } from "../../commitment/types.ts";
+import type { Share } from "../../commitment/line.ts";
 import { waitsForDisks } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, NodeId, PartitionId } from "../../model/ids.ts";

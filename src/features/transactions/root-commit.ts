@@ -2,9 +2,9 @@
  * Commits a root whose transaction needs intents, or has run on waiting changes. The root's locks end as
  * this begins, and its own commits wait in their lines, for its decision or for that of a more wanted key.
  */
-import type { Confirmation, Waiter } from "../../commitment/ports.ts";
-import type { Round, RoundListener } from "../../commitment/round.ts";
-import type { Share } from "../../commitment/share.ts";
+import type { Confirmation, Waiter } from "../../commitment/types.ts";
+import type { Plan, Round, RoundListener } from "../../commitment/round.ts";
+import type { Share } from "../../commitment/line.ts";
 import { stricterAcks, waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -45,8 +45,7 @@ export class RootCommit implements RoundListener, Waiter {
     services: Services,
     turn: Turn,
     attempt: Committed,
-    keys: readonly LockedKey[],
-    decider: WantedKey | undefined,
+    { keys, decider }: { keys: readonly LockedKey[]; decider: WantedKey | undefined },
   ) {
     this.#services = services;
     this.#turn = turn;
@@ -98,10 +97,10 @@ export class RootCommit implements RoundListener, Waiter {
   }
 
   #begin(own: readonly StateCommit[], acks: OwnAcks = "kept"): void {
-    const { commitment, places, runtime } = this.#services;
-    const { ticket, calls } = this.#attempt;
+    const { commitment, runtime } = this.#services;
+    const { ticket } = this.#attempt;
     const turn = this.#turn;
-    const { address, metadata } = turn.request;
+    const { address } = turn.request;
     this.#stage = "preparing";
     const decider = own.length > 0 ? this.#decider : undefined;
     const share = (this.#share = commitment.shares.begin(
@@ -113,23 +112,8 @@ export class RootCommit implements RoundListener, Waiter {
     share.waiter = this;
     share.acks = acks;
     if (!turn.isStateless) this.#placeOwn(decider === undefined ? own : own.map(asIntent));
-    for (const key of this.#keys) {
-      const joined =
-        own.length > 0 ? own.find(({ entity }) => entity === key.address.name) : undefined;
-      if (joined !== undefined) key.add(joined);
-      if (key.isWritten) places.addLocked(share, key);
-      else this.#read.push(key);
-    }
-    const { branches, changed } = calls.reach;
-    const plan = {
-      attempt: ticket.id,
-      branches,
-      decider: decider?.[0] ?? address.name,
-      deciderNode: decider?.[1] ?? "",
-      isOneTrip: decider === undefined && (branches.length === 1 || changed.length === 0),
-      validation: calls.isWrapped || waitsForDisks(turn.acks) ? "on disk" : "in memory",
-      inSession: metadata.inSession,
-    } as const;
+    this.#placeKeys(own);
+    const plan = this.#planWith(decider);
     const round = (this.#round = commitment.roundOf(plan, this));
     if (decider !== undefined) {
       round.expectRoot(runtime.self, address.name);
@@ -139,16 +123,42 @@ export class RootCommit implements RoundListener, Waiter {
     round.begin();
   }
 
+  #planWith(decider: WantedKey | undefined): Plan {
+    const { ticket, calls } = this.#attempt;
+    const { branches, changed } = calls.reach;
+    const { name, acks, request } = this.#turn;
+    return {
+      attempt: ticket.id,
+      branches,
+      decider: decider?.[0] ?? name,
+      deciderNode: decider?.[1] ?? "",
+      isOneTrip: decider === undefined && (branches.length === 1 || changed.length === 0),
+      validation: calls.isWrapped || waitsForDisks(acks) ? "on disk" : "in memory",
+      inSession: request.metadata.inSession,
+    };
+  }
+
+  /** @param own the commits of the root, which include those of `ctx.transact` */
+  #placeKeys(own: readonly StateCommit[]): void {
+    for (const key of this.#keys) {
+      const joined = own.find(({ entity }) => entity === key.address.name);
+      if (joined !== undefined) key.add(joined);
+      if (key.isWritten) this.#services.places.addLocked(this.#share, key);
+      else this.#read.push(key);
+    }
+  }
+
   #placeOwn(own: readonly StateCommit[]): void {
     const { request, draft, operation, name } = this.#turn;
     const commits = own[0]?.entity === name ? [own[0]] : [];
     const { entity } = draft!;
-    const basis = {
+    const made = {
+      commits,
       incarnation: entity.incarnation,
       sequence: entity.sequenceOf(commits[0]?.writer ?? 0),
     };
     const { places } = this.#services;
-    const place = places.add(this.#share, request.address, basis, commits, operation.function);
+    const place = places.add(this.#share, request.address, made, operation.function);
     // Its call record is not complete yet.
     if (request.metadata.inSession) place.isFirm = false;
   }

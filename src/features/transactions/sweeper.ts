@@ -1,6 +1,6 @@
 /** Takes up the transactions that this node inherits, and looks after all that are open, for as long as there are any. */
 import type { Commitment } from "../../commitment/commitment.ts";
-import type { Key } from "../../commitment/ports.ts";
+import type { Key } from "../../commitment/types.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";

@@ -116,12 +116,12 @@ function reportersOf(parts: NodeParts, life: Life) {
   const { history } = parts.foundation.feed;
   const { clock } = parts.foundation.platform;
   const startedAt = clock.now();
-  const { changes } = parts.feature(openChangesFeature)!;
+  const changes = parts.feature(openChangesFeature)?.changes;
   /** Makes a report about keys include the transactions that have been answered, unless those are stuck. */
   const current =
     <T>(report: (words: readonly string[]) => T) =>
     async (words: readonly string[]): Promise<Awaited<T>> => {
-      await changes.whenOver(
+      await changes?.whenOver(
         changes.where(() => true),
         openChangesWaitMs,
       );

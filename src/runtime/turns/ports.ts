@@ -57,8 +57,7 @@ export interface Store {
   /** Like `commitAll`, together with a change to the partition's notes. There must be commits or such a change. */
   appendWithNotes?(
     address: EntityAddress,
-    commits: readonly StateCommit[],
-    notes: NoteChanges | undefined,
+    entry: { readonly commits: readonly StateCommit[]; readonly notes: NoteChanges | undefined },
     acks: OwnAcks,
     turn: Confirmed | undefined,
   ): void;

@@ -97,4 +97,6 @@ export interface Lock {
   readonly deadlineAt: number;
   /** When that call asked for the lock. */
   readonly wantedAt: number;
+  /** Notes that a waiting change, which the lock's calls may have seen, has been undone. */
+  spoil(): void;
 }

@@ -595,8 +595,10 @@ export class Turns implements TurnWatcher, TurnEnds {
     ) {
       this.#beginUnlessMoving(turn, undefined, now);
       if (turn.operation.isQuery && turn.request.series) this.#runSeries(turn, turn.request.series);
-      return;
-    }
+    } else this.#queueUp(turn, queue);
+  }
+
+  #queueUp(turn: Turn, queue: EntityQueue): void {
     const refusal = this.#waitRefusal(turn, queue);
     if (refusal !== undefined) {
       this.settle(turn, failed(refusal));
@@ -779,13 +781,17 @@ export class Turns implements TurnWatcher, TurnEnds {
       this.queues.delete(queue.name);
   }
 
+  /** Refuses the roots that come too late. The turn that is then the first may have to wait for the line. */
+  #mayRunAfterShedding(queue: EntityQueue, now: number): boolean {
+    for (const late of queue.shedder!.lateRoots(queue, now))
+      this.#cutOff(late, this.#shed(late, now));
+    return queue.line === undefined || !queue.isBlocked;
+  }
+
   #runQueue(queue: EntityQueue, now: number): void {
     this.#review(queue);
     if (queue.isBlocked) return;
-    if (queue.shedder !== undefined)
-      for (const late of queue.shedder.lateRoots(queue, now))
-        this.#cutOff(late, this.#shed(late, now));
-    if (queue.line !== undefined && queue.isBlocked) return;
+    if (queue.shedder !== undefined && !this.#mayRunAfterShedding(queue, now)) return;
     const turn = queue.shift();
     if (turn === undefined) {
       this.#forget(queue);

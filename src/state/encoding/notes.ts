@@ -81,9 +81,11 @@ export function decodeNote(bytes: Uint8Array): NoteContents {
   }
 }
 
-/** Whether a note holds an intent. This reads no more than its tag. */
-export function isIntentNote(bytes: Uint8Array): boolean {
+export const isSendNote = (bytes: Uint8Array): boolean => tagOf(bytes) === tags.sends;
+export const isIntentNote = (bytes: Uint8Array): boolean => tagOf(bytes) === tags.intent;
+
+function tagOf(bytes: Uint8Array): number {
   const from = new ByteReader(bytes);
   from.bytes();
-  return from.u8() === tags.intent;
+  return from.u8();
 }

@@ -38,7 +38,7 @@ export function writeStep(to: Outgoing, { step }: StepMessage): void {
     bytes.string(step.branch);
     bytes.string(step.decider);
     validation.write(to, step.validates);
-    bytes.u8((step.decides ? flags.decides : 0) | (step.inSession ? flags.inSession : 0));
+    bytes.u8(Number(step.decides) * flags.decides + Number(step.inSession) * flags.inSession);
   } else if (step.type === "prepared") {
     const hasSeen = step.seen.length > 0;
     bytes.u8((step.holdsReads ? flags.holdsReads : 0) | (hasSeen ? flags.hasSeen : 0));

@@ -85,9 +85,19 @@ test("a job's step meets a key that an answered transaction has made", async () 
   await run(get(keyOn("a")).plainly(code((ctx) => ctx.get(seat, payee).add(1))));
   const { requests, partitions, clusterNow } = node("a").parts;
   const step = {
-    ...{ action: "delete", functionName: "seat", prefix: payee, isOneKey: true, isDryRun: false },
-    ...{ id: "job", handler: "", principal: "", input: new Uint8Array(), limit: 10, after: "" },
-    ...{ since: clusterNow(), partition: partitions.partitionOf(`seat/${payee}`) },
+    action: "delete",
+    functionName: "seat",
+    prefix: payee,
+    isOneKey: true,
+    isDryRun: false,
+    id: "job",
+    handler: "",
+    principal: "",
+    input: new Uint8Array(),
+    limit: 10,
+    after: "",
+    since: clusterNow(),
+    partition: partitions.partitionOf(`seat/${payee}`),
   } as const;
   await run(requests.ask("b", stepOperation, step, { timeoutMs: 5_000 }));
   assert.deepEqual(await prices([payee]), [0]);

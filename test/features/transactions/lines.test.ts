@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Step } from "../../../src/wire/step-messages.ts";
+import { codeOf } from "./scripts.ts";
 import { code, log, openSeats, seat, type Context, type desk } from "./seats.ts";
 import { coordinatorOf, intercept, keysWithIntents } from "./stall.ts";
 
@@ -159,8 +160,8 @@ test("a refusal that is undone lets no later call of its client pass", async () 
   await time.sleep(50);
   const calls = [
     call((ctx) => (ctx.state.price.add(1), "first")),
-    call((ctx) => ctx.fail("failed_precondition", "no")).catch(({ code: why }) =>
-      answers.push(why),
+    call((ctx) => ctx.fail("failed_precondition", "no")).catch((error: unknown) =>
+      answers.push(codeOf(error)),
     ),
   ];
   await time.sleep(50);
@@ -212,7 +213,7 @@ test("no handler begins on a change whose intent goes into a ledger", async () =
 });
 
 test("a transaction that is stuck at a hot payee locks none of the payers behind it", async () => {
-  const { run, time, node, other, payee, stopHolding, pay, ...seats } = await openHeld();
+  const { run, time, node, other, stopHolding, pay, ...seats } = await openHeld();
   stopHolding();
   intercept(node("c"), ({ type }, send) => type === "apply" || send());
   coordinatorOf(node("c")).verdictOn = () => Promise.resolve("open");
@@ -235,7 +236,10 @@ test("a node leaves only after the answer to a root whose payee decides", async 
     type === "apply" ? ((delayedCount += 1), void time.sleep(150).then(send)) : send(),
   );
   let doneCount = 0;
-  const input = code((ctx) => (ctx.afterCommit(() => void (doneCount += 1)), pay(ctx)));
+  const input = code((ctx) => {
+    ctx.afterCommit(() => void (doneCount += 1));
+    return pay(ctx);
+  });
   const payers = Array.from({ length: 10 }, (_, at) => seats.keyOn("a", `${payer}-${at}-`));
   const paid = Promise.all(payers.map((key) => seats.get(key, "c").plainly(input)));
   await time.sleep(100);
@@ -249,10 +253,10 @@ test("the payers of a hot payee store the intents, and their transactions share 
   stopHolding();
   const payers = Array.from({ length: 40 }, (_, at) => seats.keyOn("a", `p${at}-`));
   let decideCount = 0;
-  intercept(
-    seats.node("a"),
-    ({ type }, send) => ((decideCount += Number(type === "decide")), send()),
-  );
+  intercept(seats.node("a"), ({ type }, send) => {
+    if (type === "decide") decideCount += 1;
+    send();
+  });
   const msOf = async (keys: string[]): Promise<number> => {
     const startedAt = time.now;
     await run(Promise.all(keys.map((key) => call(pay, key))));
