@@ -294,13 +294,17 @@ export class SearchCalls {
           all.every((other) => termOf(other) <= termOf(one)),
       );
       const isLed = leaders.length > 0;
-      const lots = (isLed ? leaders : all).flatMap(({ partitions, expiryNow }) => {
-        const replica = partitions.replica(partitions.partitionOf(name));
+      const lots = (isLed ? leaders : all).flatMap(({ partitions, expiryNow, hooks }) => {
+        const partition = partitions.partitionOf(name);
+        const replica = partitions.replica(partition);
         if (replica === undefined) return [];
         if (replica.isCold(name)) observer.coldReadCount += 1;
-        const entity = replica.glance(name);
-        const isGone = entity === undefined || entity.isBlank || entity.hasExpired(expiryNow());
-        return [isGone ? undefined : plainOf(entity, stockState).lot];
+        // A transaction may have been answered before its keys apply it.
+        const open = hooks.transactor!.outcomesIn(partition).filter((one) => one.name === name);
+        return [replica.glance(name), ...open].map((entity) => {
+          const isGone = entity === undefined || entity.isBlank || entity.hasExpired(expiryNow());
+          return isGone ? undefined : plainOf(entity, stockState).lot;
+        });
       });
       if (!isLed) return [...lots, ...this.#lastKnown[place]!];
       this.#lastKnown[place] = [...lots];
