@@ -29,6 +29,7 @@ import { takeHomeKeys, type HomeKeys } from "./home-keys.ts";
 import type { Holder } from "./key-locks.ts";
 import { betweenTurns, isStillLed } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
+import { allowForMerges } from "./merged-keys.ts";
 import {
   abandonRequest,
   attemptIdOf,
@@ -306,6 +307,7 @@ export class Attempt implements RootPart, CallingPart, Holder, Committed {
       this.#forgetIfDropped(local);
     }
     const keys = this.#home === undefined ? own : [...own, ...this.#home.keys];
+    allowForMerges(turn);
     this.#rootCommit = new RootCommit(this.#host, turn, this, { keys, decider });
   }
 

@@ -26,6 +26,7 @@ import { ownTurn } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { hasIntent } from "../../state/envelope/ledger.ts";
+import { allowForMerges } from "./merged-keys.ts";
 import type { OpenChanges } from "./open-changes.ts";
 
 type Stores = Pick<Transactor, "store" | "rootStore">;
@@ -80,6 +81,7 @@ export class StandIns implements JoinedKeys {
     const others: StateCommit[] = [];
     for (const standIn of turn.joined!) {
       hooks.of(standIn.operation.function).beforeCommit(standIn, noBytes);
+      if (turn.part !== undefined) allowForMerges(standIn);
       const commit = standIn.draft!.finish(settings);
       if (commit !== undefined) others.push(commit);
     }

@@ -18,6 +18,7 @@ import { errorOfEarlierRun } from "./earlier-runs.ts";
 import { excess, locksLost, tooManyPageKeys, usedBothWays } from "./failures.ts";
 import { betweenTurns } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
+import { allowForMerges } from "./merged-keys.ts";
 import {
   abandonRequest,
   guardFunction,
@@ -218,6 +219,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const earlier = errorOfEarlierRun(this.#turn!, this.ticket.root, this.earlierRun);
     if (earlier !== undefined) throw this.calls.doomForGood(earlier);
     if (mode === "shared") this.lock!.leaveToRead(this);
+    else if (mode === "exclusive") allowForMerges(this.#turn!);
     return this.calls.runFirstStep(code);
   }
 
