@@ -89,7 +89,10 @@ exports.layers = {
   },
   membership: { imports: ["model", "wire", "codec/utf8"], ...pure },
   replication: { imports: ["model", "wire", "ring", "state"], ...pure },
-  commitment: { imports: ["model", "platform/transient-map", "wire", "state"], ...pure },
+  commitment: {
+    imports: ["model", "platform/transient-map", "wire", "state", "replication/effect"],
+    ...pure,
+  },
   routing: { imports: ["model", "wire", "ring/partition"], ...pure },
   storage: {
     imports: ["model", "platform", "codec"],

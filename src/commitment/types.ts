@@ -1,5 +1,6 @@
 /** The keys, states and confirmations that commitment and its node speak of. */
 import type { EntityName, PartitionId, WriterId } from "../model/ids.ts";
+import type { Confirmation as OfLog } from "../replication/effect.ts";
 import type { StateCommit } from "../state/commit.ts";
 import type { Entity } from "../state/entity.ts";
 import type { NoteChanges } from "../wire/replication-messages.ts";
@@ -20,13 +21,7 @@ export interface Opened {
 }
 
 export type Confirmation =
-  | {
-      readonly type: "ok";
-      readonly copies: number;
-      readonly synced: boolean;
-      readonly degraded: boolean;
-    }
-  | { readonly type: "indeterminate" }
+  | OfLog
   /** The change has waited in a line, and will never take effect. */
   | { readonly type: "undone" };
 

@@ -17,8 +17,8 @@ export class OpenMatches {
   readonly #runtime: Runtime;
   readonly #indexes: Indexes;
   readonly #changes: OpenChanges;
-  /** What the index may hold for a key once its transaction has committed. */
-  readonly #outcomes = new WeakMap<OpenChange, readonly Computed[]>();
+  /** What the index holds for a key once its transaction has committed. */
+  readonly #outcomes = new WeakMap<OpenChange, Computed>();
 
   constructor(runtime: Runtime, indexes: Indexes, changes: OpenChanges) {
     this.#runtime = runtime;
@@ -47,10 +47,9 @@ export class OpenMatches {
     if (query.type === "keys")
       return compareTexts(key, query.after) > 0 && this.#createsOrDeletes(change);
     const before = this.#indexes.of(functionName)?.rows.table.get(key);
-    return this.#outcomesOf(change, functionName).some(({ values, unindexed, reason }) => {
-      const after = values && { key, values, ...(unindexed && { unindexed }) };
-      return (reason !== undefined && after === undefined) || differ(query, found, before, after);
-    });
+    const { values, unindexed, reason } = this.#outcomeOf(change, functionName);
+    const after = values && { key, values, ...(unindexed && { unindexed }) };
+    return (reason !== undefined && after === undefined) || differ(query, found, before, after);
   }
 
   #createsOrDeletes(change: OpenChange): boolean {
@@ -61,14 +60,12 @@ export class OpenMatches {
     return exists !== (outcome !== undefined && outcome.stateBytes > 0);
   }
 
-  #outcomesOf(change: OpenChange, functionName: string): readonly Computed[] {
-    const known = this.#outcomes.get(change);
-    if (known !== undefined) return known;
-    const registered = this.#runtime.registry.find(functionName);
-    const outcome = this.#changes.outcomeOf(change);
-    const outcomes = [outcome === undefined ? {} : computeValues(outcome, registered)];
-    this.#outcomes.set(change, outcomes);
-    return outcomes;
+  #outcomeOf(change: OpenChange, functionName: string): Computed {
+    return this.#outcomes.getOrInsertComputed(change, () => {
+      const registered = this.#runtime.registry.find(functionName);
+      const outcome = this.#changes.outcomeOf(change);
+      return outcome === undefined ? {} : computeValues(outcome, registered);
+    });
   }
 }
 
