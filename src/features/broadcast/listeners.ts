@@ -91,13 +91,10 @@ export class Listeners {
     // A transaction that has been answered may have changed who may listen.
     const { changes } = this.#runtime.use(openChangesFeature);
     const open = changes.ofKey(audience.address);
-    const judge = (): void =>
-      this.#judgeNew(
-        listener,
-        open.every(({ isOver }) => isOver),
-      );
-    if (open.length === 0) judge();
-    else void changes.whenOver(open, syncTimeoutMs).then(() => this.#runtime.defects.run(judge));
+    if (open.length === 0) return this.#judgeNew(listener, true);
+    void changes
+      .whenOver(open, syncTimeoutMs)
+      .then((stuck) => this.#runtime.defects.run(() => this.#judgeNew(listener, !stuck)));
   }
 
   #judgeNew(listener: Listener, isCurrent: boolean): void {

@@ -307,7 +307,7 @@ export class Attempt implements RootPart, CallingPart, Holder, Committed {
       this.#forgetIfDropped(local);
     }
     const keys = this.#home === undefined ? own : [...own, ...this.#home.keys];
-    allowForMerges(turn);
+    allowForMerges(this.#host.runtime, turn);
     this.#rootCommit = new RootCommit(this.#host, turn, this, { keys, decider });
   }
 

@@ -81,7 +81,7 @@ export class StandIns implements JoinedKeys {
     const others: StateCommit[] = [];
     for (const standIn of turn.joined!) {
       hooks.of(standIn.operation.function).beforeCommit(standIn, noBytes);
-      if (turn.part !== undefined) allowForMerges(standIn);
+      if (turn.part !== undefined) allowForMerges(this.#runtime, standIn);
       const commit = standIn.draft!.finish(settings);
       if (commit !== undefined) others.push(commit);
     }

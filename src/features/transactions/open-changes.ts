@@ -136,14 +136,16 @@ export class OpenChanges {
     return open.filter((change) => change.partition === partition);
   }
 
-  /** Resolves when all these changes have ended, or after a time. */
-  whenOver(changes: readonly OpenChange[], maxMs: number): Promise<void> {
-    if (changes.length === 0) return Promise.resolve();
+  /** Waits for at most `maxMs` until all these changes have ended. Resolves with one that has not, if there is any. */
+  whenOver(changes: readonly OpenChange[], maxMs: number): Promise<OpenChange | undefined> {
+    if (changes.length === 0) return Promise.resolve(undefined);
     return new Promise((resolve) => {
-      const timer = this.#scheduler.after(maxMs, resolve);
+      const timer = this.#scheduler.after(maxMs, () =>
+        resolve(changes.find(({ isOver }) => !isOver)),
+      );
       void Promise.all(changes.map(({ over }) => over)).then(() => {
         timer.cancel();
-        resolve();
+        resolve(undefined);
       });
     });
   }
@@ -160,8 +162,7 @@ export class OpenChanges {
       (at, { place }) => Math.max(at, place?.share.madeAt ?? now),
       -Infinity,
     );
-    await this.whenOver(open, Math.max(0, lastAt + settleMsMax - now));
-    const stuck = open.find(({ isOver }) => !isOver);
+    const stuck = await this.whenOver(open, Math.max(0, lastAt + settleMsMax - now));
     if (stuck === undefined) return;
     const why = "is locked by a transaction that waits for a node";
     throw new LatticeError("unavailable", `${stuck.name} ${why}: try again when all nodes are up`);

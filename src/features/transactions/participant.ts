@@ -219,7 +219,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const earlier = errorOfEarlierRun(this.#turn!, this.ticket.root, this.earlierRun);
     if (earlier !== undefined) throw this.calls.doomForGood(earlier);
     if (mode === "shared") this.lock!.leaveToRead(this);
-    else if (mode === "exclusive") allowForMerges(this.#turn!);
+    else if (mode === "exclusive") allowForMerges(this.#services.runtime, this.#turn!);
     return this.calls.runFirstStep(code);
   }
 

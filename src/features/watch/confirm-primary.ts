@@ -25,8 +25,8 @@ export function confirmPrimary({ partitions }: Runtime, partition: PartitionId):
 export async function confirmKey(runtime: Runtime, address: EntityAddress): Promise<boolean> {
   const { changes } = runtime.use(openChangesFeature);
   const open = changes.ofKey(address);
-  if (open.length > 0) await changes.whenOver(open, syncTimeoutMs);
-  return open.every(({ isOver }) => isOver) && confirmPrimary(runtime, address.partition);
+  if (open.length > 0 && (await changes.whenOver(open, syncTimeoutMs))) return false;
+  return confirmPrimary(runtime, address.partition);
 }
 
 /**

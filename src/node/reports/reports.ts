@@ -117,16 +117,11 @@ function reportersOf(parts: NodeParts, life: Life) {
   const { clock } = parts.foundation.platform;
   const startedAt = clock.now();
   const changes = parts.feature(openChangesFeature)?.changes;
-  /** Makes a report about keys include the transactions that have been answered, unless those are stuck. */
-  const current =
-    <T>(report: (words: readonly string[]) => T) =>
-    async (words: readonly string[]): Promise<Awaited<T>> => {
-      await changes?.whenOver(
-        changes.where(() => true),
-        openChangesWaitMs,
-      );
-      return await report(words);
-    };
+  /** Waits for the answered transactions of the keys whose names begin so, unless those are stuck. */
+  const catchUp = async (start: string): Promise<void> => {
+    const open = changes?.where((name) => name.startsWith(start));
+    if (open !== undefined) await changes!.whenOver(open, openChangesWaitMs);
+  };
   return {
     health: async () => ({
       lackingCount: await lackingCountOf(parts),
@@ -152,9 +147,10 @@ function reportersOf(parts: NodeParts, life: Life) {
       [...parts.partitions.held()]
         .filter(([partition]) => parts.partitions.isServing(partition))
         .map(([partition]) => ({ partition, takenAt: history.takenAt.get(partition) })),
-    copy: current(([functionName = "", key = "", seesAll]) =>
-      copyOf(parts, functionName, key, seesAll === "true"),
-    ),
+    copy: async ([functionName = "", key = "", seesAll]: readonly string[]) => {
+      await catchUp(`${functionName}/${key}`);
+      return copyOf(parts, functionName, key, seesAll === "true");
+    },
     failures: ([functionName = "", latestCount]: readonly string[]) =>
       failingHandlersOf(parts, functionName, Number(latestCount)),
     refusedSends: ([query = ""]: readonly string[]) =>
@@ -162,10 +158,21 @@ function reportersOf(parts: NodeParts, life: Life) {
     failedSenders: ([wanted = "", after = ""]: readonly string[]) =>
       failedSendersOf(parts, wanted, after),
     fillingRooms: () => fillingRoomsOf(parts),
-    pendingWork: current(([name = ""]) => pendingWorkOf(parts, name)),
+    pendingWork: async ([name = ""]: readonly string[]) => {
+      await catchUp(name);
+      return pendingWorkOf(parts, name);
+    },
     taskCounts: () => taskCountsOf(parts),
-    tasks: current(([query = ""]) => taskPageOf(parts, JSON.parse(query) as TaskQuery)),
-    task: current(([wanted = ""]) => taskDetailOf(parts, JSON.parse(wanted) as WantedTask)),
+    tasks: async ([json = ""]: readonly string[]) => {
+      const query = JSON.parse(json) as TaskQuery;
+      await catchUp(query.target);
+      return taskPageOf(parts, query);
+    },
+    task: async ([json = ""]: readonly string[]) => {
+      const wanted = JSON.parse(json) as WantedTask;
+      await catchUp(wanted.entity);
+      return taskDetailOf(parts, wanted);
+    },
     demand: async () => ({
       demand: demand.report(),
       isWhole: life.figures().indexBuilds === undefined && (await lackingCountOf(parts)) === 0,

@@ -24,6 +24,8 @@ export interface WaitingChanges {
   readonly places: readonly { readonly commits: readonly StateCommit[] }[];
   /** Whether the next handler may run on them. */
   readonly isOpen: boolean;
+  /** Whether the first of them has waited for much longer than a commit takes. */
+  readonly isStuck: boolean;
   /** Whether one of them is an intent in the entity's ledger. */
   readonly hasLedgerIntent: boolean;
   /** Has `goOn` called once the changes that wait now have taken effect, or never will. */

@@ -199,10 +199,13 @@ export function nodeOverloaded(turn: Turn): LatticeError {
  * Builds the error for a call that cannot begin in time. It asks for a retry only after the call's
  * timeout, so that the call is not sent again and run after its caller's later calls.
  */
-export function shed(turn: Turn, now: number, mayHaveRun: boolean): LatticeError {
+export function shed(turn: Turn, now: number, mayHaveRun: boolean, isStuck: boolean): LatticeError {
   const { deadlineAt } = turn.request.deadlineAt === Infinity ? turn : turn.request;
   const retryAfterMs = Math.ceil(Math.max(0, deadlineAt - now)) + overloadRetryMs;
-  const what = `it cannot begin in time, because other calls are ahead of it; ${nothing}`;
+  const why = isStuck
+    ? "its key is locked by a transaction that waits for a node"
+    : "other calls are ahead of it";
+  const what = `it cannot begin in time, because ${why}; ${nothing}`;
   const details = { retryAfterMs, indeterminate: mayHaveRun };
   return withoutStack(() => turnError(turn, "overloaded", what, details));
 }

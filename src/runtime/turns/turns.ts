@@ -580,8 +580,9 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #shed(turn: Turn, now: number): LatticeError {
     this.#shedder.noteShed(turn, now);
-    const holder = this.queues.get(turn.queueName)?.running;
-    return failures.shed(turn, now, mayHaveRun(turn, holder, this.#services.store));
+    const queue = this.queues.get(turn.queueName);
+    const hasRun = mayHaveRun(turn, queue?.running, this.#services.store);
+    return failures.shed(turn, now, hasRun, queue?.line?.isStuck === true);
   }
 
   /** Runs a turn, or queues it if its entity is busy. */

@@ -190,12 +190,14 @@ export class DocumentDraft {
     this.#step = undefined;
   }
 
-  #fresh(bytes: number, { historyBytes, hasEditors = false }: HistoryRule): Uint8Array | undefined {
+  #fresh(bytes: number, rule: HistoryRule): Uint8Array | undefined {
+    const { historyBytes, hasEditors = false, postpone } = rule;
     const { document } = this.working;
     const isDue = hasEditors
       ? bytes > historyBytesMax || this.compacts === "always"
       : outweighs(bytes, document, historyBytes);
     if (!isDue && this.compacts === "never") return undefined;
+    if (postpone !== undefined) return void postpone();
     const fresh = freshDocument(document, this.#writer, hasEditors);
     return isDue || bytes > 1.5 * fresh.length + historyBytes ? fresh : undefined;
   }

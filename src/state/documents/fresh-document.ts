@@ -39,6 +39,8 @@ export interface HistoryRule {
    * history, which those clients' edits refer to.
    */
   readonly hasEditors?: boolean;
+  /** If given, the commit keeps the history, and this is called when it should have discarded it. */
+  readonly postpone?: (() => void) | undefined;
 }
 
 /**

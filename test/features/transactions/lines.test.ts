@@ -225,6 +225,7 @@ test("a transaction that is stuck at a hot payee locks none of the payers behind
   assert.ok(ends.every(({ status }) => status === "rejected"));
   await time.sleep(1_000);
   assert.deepEqual(keysWithIntents(node("a")), []);
+  await assert.rejects(run(seats.prices([seats.payee])), /a transaction that waits for a node/);
   assert.deepEqual(new Set(await seats.prices(payers)), new Set([0]));
 });
 

@@ -32,7 +32,7 @@ export class Interests {
   readonly #runtime: Runtime;
   readonly #hosts = new Map<NodeId, Host>();
   readonly #firingLater = new Set<ReadTag>();
-  readonly #beforeCatchUp: (() => void | Promise<void>)[] = [];
+  readonly #beforeCatchUp: (() => unknown)[] = [];
   #extraBytes = 0;
   #wasFull = false;
 
@@ -136,7 +136,7 @@ export class Interests {
   }
 
   /** Registers a function that fires the tags of commits which its caller has not examined yet. */
-  beforeCatchUp(examine: () => void | Promise<void>): void {
+  beforeCatchUp(examine: () => unknown): void {
     this.#beforeCatchUp.push(examine);
   }
 
