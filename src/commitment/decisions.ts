@@ -1,6 +1,7 @@
 /** Brings the decisions of the partitions that this node leads to their intents, and then forgets them (rule T6). */
 import { assert } from "../model/assert.ts";
 import type { EntityName, NodeId } from "../model/ids.ts";
+import { TransientMap } from "../platform/transient-map.ts";
 import type { Note } from "../wire/replication-messages.ts";
 import type { NoteRoom } from "./note-room.ts";
 import type { Host } from "./ports.ts";
@@ -82,7 +83,7 @@ export class Decisions {
   readonly #host: Host;
   readonly #queue: StepQueue;
   readonly #room: NoteRoom;
-  readonly #all = new Map<string, Decision>();
+  readonly #all = new TransientMap<string, Decision>();
 
   constructor(host: Host, queue: StepQueue, room: NoteRoom) {
     this.#host = host;
@@ -109,7 +110,8 @@ export class Decisions {
       decision.noteId = note.id;
       decision.noteBytes = note.bytes.length;
     }
-    if (this.#all.set(share.attempt, decision).size === 1) this.#host.tidyLater();
+    this.#all.set(share.attempt, decision);
+    if (this.#all.size === 1) this.#host.tidyLater();
     return decision;
   }
 

@@ -95,10 +95,18 @@ export class TransientMap<K extends string | number, V> {
   }
 }
 
+/** The last string that was hashed, and its hash. A call looks up the same name in several maps in a row. */
+const last = { text: "", hash: hashText("") | 0 };
+
 /**
  * Hashes a key. Consecutive numbers do not collide, and leave gaps between them: a removal scans
  * the entries up to the next gap.
  */
 function hashOf(key: string | number): number {
-  return typeof key === "number" ? Math.imul(key, 3) : hashText(key) | 0;
+  if (typeof key === "number") return Math.imul(key, 3);
+  if (key !== last.text) {
+    last.text = key;
+    last.hash = hashText(key) | 0;
+  }
+  return last.hash;
 }

@@ -55,14 +55,10 @@ function shortIdOf(name: EntityName, path: string): string {
   return idOf([name, path]).slice(0, 14);
 }
 
-const namesOfTurns = new WeakMap<Turn, CallNames>();
-
 /** Returns the names of a turn's calls, unless another run of the turn could not repeat them. */
 export function namesOf(turn: Turn): CallNames | undefined {
   if (!hasName(turn)) return undefined;
-  let names = namesOfTurns.get(turn);
-  if (names === undefined) namesOfTurns.set(turn, (names = new CallNames(turn)));
-  return names;
+  return turn.names instanceof CallNames ? turn.names : (turn.names = new CallNames(turn));
 }
 
 /** Names what one run of a handler begins. */

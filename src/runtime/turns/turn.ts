@@ -114,6 +114,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   openIndex = 0;
   /** The turn's `Place` in the backlog, while it waits there. */
   place: object | undefined = undefined;
+  /** The `CallNames` of this run. In a `WeakMap`, they would keep the turn alive until a full garbage collection. */
+  names: object | undefined = undefined;
   /** Whether the turn is waiting in its entity's queue. */
   isQueued = false;
   ageTime: number;
