@@ -85,7 +85,7 @@ exports.layers = {
     imports: ["platform/node"],
     globals: ["Buffer"],
     builtins: ["*", "http", "https", "http2", "net", "tls", "dgram"],
-    libraries: ["ws"],
+    libraries: ["ws", "@remix-run/node-fetch-server"],
   },
   membership: { imports: ["model", "wire", "codec/utf8"], ...pure },
   replication: { imports: ["model", "wire", "ring", "state"], ...pure },
@@ -167,7 +167,7 @@ exports.layers = {
   "features/watch/subscriptions": { imports: [], ...pure },
   views: { imports: [], ...pure },
   node: {
-    imports: [...allBelowNode, "features/search/cursor-keys/key-store"],
+    imports: [...allBelowNode, "features/search/cursor-keys/key-store", "client/searcher"],
     globals: ["Buffer"],
     builtins: ["*"],
   },

@@ -381,7 +381,7 @@ export const verbs: readonly Verb[] = [
         flags: "--check",
         says: "deploy nothing: list what the check of all keys finds, and exit with code 1 if any fails",
       },
-      { flags: "--force", says: "deploy whatever the check of the keys finds" },
+      { flags: "--force", says: "deploy whatever the checks of the keys and of auth find" },
       {
         flags: "--external <package>",
         says: "leave out this package, which is installed on the nodes; repeatable",
@@ -403,8 +403,12 @@ export const verbs: readonly Verb[] = [
     usage: "rollback [release]",
     group: "Operate",
     summary: "Go back to earlier code",
-    details: "State is not rolled back. Release 0 is the code that the nodes were started with.",
-    options: [anyNode],
+    details:
+      "State is not rolled back, but auth is. Release 0 is the code that the nodes were started with. If auth refuses your token, the command proves the secret in LATTICEWORK_SECRET instead.",
+    options: [
+      anyNode,
+      { flags: "--force", says: "roll back even if the earlier auth might lock you out" },
+    ],
     examples: [
       ["rollback", "undo the last deploy; again for the one before"],
       ["rollback 7", "use the number from `latticework status`"],

@@ -9,6 +9,7 @@ import {
   type Functions,
   type Operation,
 } from "./function-definition.ts";
+import { routesOf } from "./routes.ts";
 import { webhookOf } from "./webhook.ts";
 
 export const functionsMax = 1_024;
@@ -16,7 +17,7 @@ export const functionsMax = 1_024;
 /**
  * Validates the functions given to a node.
  * @throws LatticeError `invalid_argument` for an invalid name, a value that did not come from
- *   `defineFunction`, one definition under two names, or a subscription or webhook that refers to a
+ *   `defineFunction`, one definition under two names, several routes, or a subscription or webhook that refers to a
  *   function missing from `functions`
  */
 export function checkFunctionSet(functions: Functions): void {
@@ -44,6 +45,14 @@ export function checkFunctionSet(functions: Functions): void {
     checkSources(name, definition, names);
     checkTargets(name, definition, names);
   }
+  const [routes, others] = routesIn(functions);
+  if (others !== undefined)
+    throw refusal(`'${routes}' and '${others}' are both routes: mount one in the other's router`);
+}
+
+/** Returns the names of the definitions that `defineRoutes` has made. */
+export function routesIn(functions: Functions): string[] {
+  return Object.keys(functions).filter((name) => routesOf(functions[name]!) !== undefined);
 }
 
 /**

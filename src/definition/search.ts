@@ -184,7 +184,7 @@ export interface TotalOptions<V, By> extends SearchOptions {
  * The `value` of a group, for the indexed value `V`. It is `ElementOf<V>`, except in generic code:
  * there the compiler infers `unknown` for `E` and ignores a branch that is `any`, so it counts as `V`.
  */
-type GroupValue<V> = V extends readonly (infer E)[]
+export type GroupValue<V> = V extends readonly (infer E)[]
   ? unknown extends E
     ? // eslint-disable-next-line @typescript-eslint/no-explicit-any -- see above
       any
@@ -268,7 +268,7 @@ type PageInput<Q> = [Q] extends [never]
 type PageItem<M, Q, K extends keyof Q> = [K] extends [never] ? M : KeyResult<Result<Q[K]>>;
 
 /** The arguments of `queryMany` that follow the name of the query `Q`. */
-type QueryManyArguments<Q, O = QueryManyOptions> =
+export type QueryManyArguments<Q, O = QueryManyOptions> =
   [] extends Arguments<Q>
     ? [input?: Arguments<Q>[number] | undefined, options?: O]
     : [input: Arguments<Q>[number], options?: O];

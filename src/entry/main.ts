@@ -5,6 +5,7 @@
  * @module
  */
 export { defineFunction, type DefineFunction } from "../definition/define-function.ts";
+export { defineRoutes } from "../definition/routes.ts";
 export { defineWebhook } from "../definition/webhook.ts";
 export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";
@@ -231,5 +232,12 @@ export type {
   WebhookParts,
   WebhookRequest,
 } from "../definition/webhook.ts";
+export type { RouteContext, RouteHandler, RoutesDefinition } from "../definition/routes.ts";
+export type {
+  AuthContext,
+  NodeClient,
+  NodeSearcher,
+  QueryHandle,
+} from "../definition/node-client.ts";
 export type { ErrorCode, ErrorDetails, InputIssue } from "../model/error.ts";
 export type { Value } from "../model/value.ts";

@@ -1,6 +1,5 @@
 /** Authenticates and authorizes HTTP requests. */
 import { nodeAuthorizationHeader } from "../model/address-login.ts";
-import { noop } from "../model/empty.ts";
 import { LatticeError } from "../model/error.ts";
 import { denial, isGranted, type Permission, type Principal } from "../model/principal.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
@@ -18,7 +17,7 @@ export interface AdmittedRequest extends RoutedRequest {
  * The principal of requests that an application forwards to a node without `auth`. It may use
  * functions, but not administer the cluster.
  */
-const passedOn: Principal = { id: "", grants: [{ may: ["call", "query", "watch"] }] };
+export const passedOn: Principal = { id: "", grants: [{ may: ["call", "query", "watch"] }] };
 
 /** Authenticates a request. @throws LatticeError `unauthenticated`, `unavailable` */
 export function principalOf(access: Access, http: HttpRequest): Principal | Promise<Principal> {
@@ -26,7 +25,10 @@ export function principalOf(access: Access, http: HttpRequest): Principal | Prom
   return access.admit(credentialsOf(http));
 }
 
-export function credentialsOf({ headers, remoteAddress }: HttpRequest): Credentials {
+export function credentialsOf({
+  headers,
+  remoteAddress,
+}: Pick<HttpRequest, "headers" | "remoteAddress">): Credentials {
   return { token: tokenIn(headers), headers, remoteAddress };
 }
 
@@ -36,23 +38,26 @@ const timerMsMax = 2 ** 31 - 1;
 /**
  * Ends a stream when its reader must present its credentials anew: when they expire, or when `auth`
  * no longer answers as it did.
+ * @param credentials is absent for a principal that the application has made up
  * @returns a function to call when the stream has ended
  */
 export function endWithLogin(
   { access, parts }: LatticeNode,
-  credentials: Credentials,
+  credentials: Credentials | undefined,
   principal: Principal,
   ended: (error: LatticeError) => void,
 ): () => void {
-  if (access.isOpen) return noop;
   const { clock, timers } = parts.foundation.platform;
-  const standing = new StandingLogin({ access, timers, credentials, principal, ended });
+  const standing =
+    credentials && !access.isOpen
+      ? new StandingLogin({ access, timers, credentials, principal, ended })
+      : undefined;
   const leftMs = Math.max(0, (principal.expiresAt ?? Infinity) - clock.wallNow());
   const expire = (): void =>
     ended(new LatticeError("unauthenticated", "your credentials have expired"));
   const expiry = leftMs > timerMsMax ? undefined : timers.after(leftMs, expire);
   return () => {
-    standing.stop();
+    standing?.stop();
     expiry?.cancel();
   };
 }

@@ -7,6 +7,7 @@ import type { LatticeNode } from "../node/lattice-node.ts";
 import { refusedPagesLog } from "../node/refused-pages.ts";
 import type { Platform } from "../platform/platform.ts";
 import { acceptsEvents, type HttpHandler } from "../transport/http.ts";
+import type { PortRoutes } from "../transport/node/fetch-exchange.ts";
 import { answerExchange } from "../transport/node/http-exchange.ts";
 import type { RequestHandler } from "../transport/node/websocket-listener.ts";
 import type { SocketRoute } from "../transport/node/websocket-transport.ts";
@@ -15,6 +16,7 @@ import { httpCallPath, movedTokenSegment } from "../wire/http-call.ts";
 import { demand, principalOf, type AdmittedRequest } from "./authorization.ts";
 import { answerAdmin, permissionFor } from "./admin/admin-route.ts";
 import { answerExports } from "./admin/forwarded-export.ts";
+import { offersProof, provenPrincipal } from "./admin/secret-proof.ts";
 import { batchingCalls } from "./call-batches.ts";
 import { answerCall } from "./call-route.ts";
 import { answerClient } from "./client-route.ts";
@@ -25,7 +27,10 @@ import { EventsRoute, isOfEvents } from "./events-route.ts";
 import { answerHealth } from "./health.ts";
 import { MetricsPage } from "./metrics.ts";
 import { answerOpenApi } from "./openapi.ts";
+import { acceptRequestRuns } from "./request-turn.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
+import { ApplicationRoutes, unavailable } from "./routes/application-routes.ts";
+import { PassedRequests } from "./routes/passed-requests.ts";
 import { answerRows, isOfRows } from "./rows-route.ts";
 import { answerSearch, isSearch } from "./search-route.ts";
 import { refuseWhileWaiting, startingText } from "./starting.ts";
@@ -41,6 +46,8 @@ export class Gateway {
   #answerPassedOn: HttpHandler;
   readonly #yjs: YjsRoute;
   readonly #webhooks = new WebhookRoute();
+  readonly #passed = new PassedRequests();
+  #application: ApplicationRoutes | undefined;
   #node: LatticeNode | undefined;
   /** The node, while it waits for others before `open`. */
   #waiting: LatticeNode | undefined;
@@ -107,8 +114,34 @@ export class Gateway {
     this.#waiting = undefined;
     this.#answerPassedOn = this.#guarded(node.parts.settings.allowedOrigins);
     this.#yjs.open(node);
-    this.#webhooks.open(node);
+    this.#application = new ApplicationRoutes(node);
+    void node.stopped.then(() => this.#passed.stop());
+    acceptRequestRuns(node);
     answerExports(node);
+  }
+
+  /** The application's routes. Until the node knows its code, any path may be one of theirs. */
+  readonly routes: PortRoutes = {
+    takes: (target) => (this.#hasRoutes ?? true) && !this.#isOwn(target),
+    answer: (request, remoteAddress) =>
+      this.#application?.answer(request, remoteAddress) ?? Promise.resolve(unavailable()),
+    failed: (error) => this.#platform.logger.error("the response of a route failed", { error }),
+  };
+
+  get #hasRoutes(): boolean | undefined {
+    const registry = this.#node?.registry;
+    return registry?.isProvisional === false ? registry.routesName !== undefined : undefined;
+  }
+
+  #isOwn(target: string): boolean {
+    if (!this.router.has(target)) return false;
+    if (!target.startsWith("/webhooks") || this.#hasRoutes !== true) return true;
+    return this.#isWebhook(target.split("?", 1)[0]!);
+  }
+
+  #isWebhook(path: string): boolean {
+    const name = /^\/webhooks\/(.*?)\/?$/.exec(path)?.[1];
+    return name !== undefined && this.#node !== undefined && hasWebhook(this.#node, name);
   }
 
   readonly onSocket: SocketRoute = (request) => this.#yjs.onSocket(request);
@@ -123,11 +156,15 @@ export class Gateway {
   };
 
   /**
-   * Answers a Fetch API request under any path prefix, because only some frameworks strip their
-   * mount path.
+   * Answers a Fetch API request. Without routes it does so under any path prefix, because only some
+   * frameworks strip their mount path.
    */
-  readonly fetch = (request: Request): Promise<Response> =>
-    answerFetch(this.#answerPassedOn, request, (path) => this.#routed(path));
+  readonly fetch = (request: Request): Promise<Response> => {
+    const { pathname } = new URL(request.url);
+    const path = this.#hasRoutes === true ? pathname : this.#routed(pathname);
+    if (!this.routes.takes(path)) return answerFetch(this.#answerPassedOn, request, path);
+    return this.#passed.answer(request, (own) => this.routes.answer(own, ""));
+  };
 
   /**
    * Strips the application's mount prefix from a path. A leading `/webhooks` may be such a prefix
@@ -135,9 +172,7 @@ export class Gateway {
    */
   #routed(path: string): string {
     const routed = this.router.routed(path) ?? path;
-    const name = /^\/webhooks\/(.*?)\/?$/.exec(routed)?.[1];
-    if (name === undefined || (this.#node !== undefined && hasWebhook(this.#node, name)))
-      return routed;
+    if (!routed.startsWith("/webhooks/") || this.#isWebhook(routed)) return routed;
     return this.router.routed(routed.slice("/webhooks".length)) ?? routed;
   }
 
@@ -161,7 +196,9 @@ export class Gateway {
       if (this.#waiting !== undefined && name === "admin")
         return refuseWhileWaiting(this.#waiting, http);
       const node = this.#started;
-      const principal = principalOf(node.access, http);
+      const request = { http, path, query };
+      const isProof = name === "admin" && offersProof(request);
+      const principal = isProof ? provenPrincipal(node, request) : principalOf(node.access, http);
       if (!(principal instanceof Promise)) return route(node, { http, path, query, principal });
       return principal.then((known) => route(node, { http, path, query, principal: known }));
     });

@@ -4,6 +4,7 @@
  * (https://standardschema.dev/json-schema); other values are unconstrained.
  */
 import type { RegisteredFunction, RegisteredOperation } from "../runtime/registry/registry.ts";
+import { routesOf } from "../definition/routes.ts";
 import { webhookOf } from "../definition/webhook.ts";
 import { isThenable } from "../model/any-realm.ts";
 import { errorCodes } from "../model/error.ts";
@@ -27,7 +28,9 @@ const lenientOptions: Readonly<Record<string, Json>> = {
 
 export function answerOpenApi(node: LatticeNode): HttpAnswer {
   const { registry } = node;
-  const functions = registry.names.map((name) => registry.find(name));
+  const functions = registry.names
+    .map((name) => registry.find(name))
+    .filter(({ definition }) => routesOf(definition) === undefined);
   const shared = new SharedSchemas(Object.keys(components.schemas));
   const paths = functions.map((one) =>
     webhookOf(one.definition) === undefined

@@ -90,6 +90,8 @@ function known(thrown: unknown): LatticeError {
   return new LatticeError("internal", "this node could not answer: see its log");
 }
 
-function secondsUntilRetry({ retryAfterMs = retryAfterMsDefault }: LatticeError): string {
+export function secondsUntilRetry({
+  retryAfterMs = retryAfterMsDefault,
+}: Partial<LatticeError>): string {
   return String(Math.ceil(retryAfterMs / 1_000));
 }

@@ -38,6 +38,11 @@ export class Router {
     this.#routes.set(name, route);
   }
 
+  /** Whether the first segment of a path and query names a route. */
+  has(target: string): boolean {
+    return this.#routes.has(firstPart(target));
+  }
+
   /**
    * Strips the segments of a path that come before the first route name. Returns `undefined` if no
    * segment names a route.

@@ -30,18 +30,18 @@ export function guardingCookies(
 
 /**
  * Answers a Fetch API request with an `HttpHandler`.
- * @param routed strips the application's mount prefix from a path
+ * @param path the request's path without the application's mount prefix
  */
 export async function answerFetch(
   handler: HttpHandler,
   request: Request,
-  routed: (path: string) => string,
+  path: string,
 ): Promise<Response> {
   const { method } = request;
   const { host, pathname, search } = new URL(request.url);
   const { status, headers, body } = await handler({
     method,
-    target: routed(pathname) + search,
+    target: path + search,
     originalTarget: pathname + search,
     headers: { host, ...Object.fromEntries(request.headers) },
     remoteAddress: "",

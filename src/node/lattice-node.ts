@@ -45,6 +45,8 @@ import { checkSender, failedSendsOf } from "../features/failed-sends/failed-send
 import { failedSendsFeature } from "../features/failed-sends/feature.ts";
 import { lostPartitionsFeature } from "../features/lost-partitions/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
+import { ofProcess } from "../features/search/own-searches.ts";
+import type { Principal } from "../model/principal.ts";
 import { traced } from "../platform/traced-call.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
 import { checkFunctions, type NodeSettings } from "./options.ts";
@@ -299,11 +301,16 @@ export class LatticeNode {
     return this.#parts.foundation.watches;
   }
 
-  /** Makes the searches of this process. Only those that are watched need a connection. */
   get searches(): Pick<HandleCallee, "call" | "watch"> {
+    return this.searchesAs(undefined);
+  }
+
+  /** Makes the searches of this process, or those of a user. Only those that are watched need a connection. */
+  searchesAs(user: Principal | undefined): Pick<HandleCallee, "call" | "watch"> {
     const { watches, platform } = this.#parts.foundation;
     const call: HandleCallee["call"] = (search) =>
-      (this.#parts.feature(searchFeature)?.own ?? watches).call(search);
+      this.#parts.feature(searchFeature)?.own.call(search, ofProcess(search, user)) ??
+      watches.call(search);
     return { call: platform.tracer ? traced(platform.tracer, call) : call, watch: watches.watch };
   }
 

@@ -17,8 +17,9 @@ import type { NodePlatform } from "../platform/platform.ts";
 import { placementVersion } from "../ring/placement.ts";
 import type { Connection, ConnectionHandlers, Transport } from "../transport/transport.ts";
 import type { NodeIdentity } from "../wire/messages.ts";
-import { Access, type Authenticate } from "../runtime/clients/access.ts";
+import { Access } from "../runtime/clients/access.ts";
 import { advertisedAddress } from "./advertised-address.ts";
+import { bindAuth } from "./bind-auth.ts";
 import { OwnWatches, type WatchingClient } from "./own-watches.ts";
 import { Defects } from "../runtime/diagnostics/defects.ts";
 import { LatticeNode } from "./lattice-node.ts";
@@ -129,8 +130,7 @@ export async function beginNode(
       return check();
     });
     const settings = withStoredCount(given, disk, bucketCount);
-    const auth = watched(settings.auth, () => node!);
-    const access = new Access(auth, platform);
+    const access = new Access(settings.auth, platform, (...how) => bindAuth(() => node!, ...how));
     const identity = identityOf(settings, listener.address, platform, owner);
     checkOwner(settings, identity, disk, folder);
     node = new LatticeNode(settings, {
@@ -189,26 +189,6 @@ function startOf(settings: NodeSettings, disk: NodeDisk | undefined): NodeStart 
     hasPeers: settings.join.length > 0,
     folder,
     signal,
-  };
-}
-
-/**
- * Wraps `auth` so that it runs under the node's watchdog. `node` is a function because the node is
- * created later.
- */
-function watched(
-  auth: Authenticate | undefined,
-  node: () => LatticeNode,
-): Authenticate | undefined {
-  if (auth === undefined) return undefined;
-  return async (credentials) => {
-    const lifetime = { isOver: false };
-    const site = { entity: undefined, operation: "[auth]", lifetime } as const;
-    try {
-      return await node().registry.userCode.watch(site, () => auth(credentials));
-    } finally {
-      lifetime.isOver = true;
-    }
   };
 }
 

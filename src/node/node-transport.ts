@@ -3,6 +3,7 @@ import { ClusterSecret } from "../platform/node/cluster-secret.ts";
 import type { Platform } from "../platform/platform.ts";
 import { Certificate } from "../transport/node/certificate.ts";
 import type { PortPolicy } from "../transport/node/port-policy.ts";
+import type { PortOptions } from "../transport/node/websocket-listener.ts";
 import {
   WebSocketTransport,
   type WebSocketTransportOptions,
@@ -20,7 +21,11 @@ interface Prepared {
 export function nodeTransport(
   settings: NodeSettings,
   platform: Pick<Platform, "clock" | "timers" | "logger">,
-  { onRequest, onSocket }: Pick<WebSocketTransportOptions, "onRequest" | "onSocket"> = {},
+  {
+    onRequest,
+    onSocket,
+    routes,
+  }: Pick<WebSocketTransportOptions, "onRequest" | "onSocket"> & Pick<PortOptions, "routes"> = {},
   { port, certificate = certificateOf(settings, platform) }: Prepared = {},
 ): WebSocketTransport {
   const { linkSecret, cluster, auth, insecure } = settings;
@@ -46,7 +51,7 @@ export function nodeTransport(
     policy,
     onRequest,
     onSocket,
-    port,
+    port: { ...port, routes },
     hangsUp: true,
   });
 }

@@ -19,6 +19,7 @@ import type { Routes } from "./cluster/routes.ts";
 import type { EventPublisher } from "./diagnostics/event-publisher.ts";
 import type { Defects } from "./diagnostics/defects.ts";
 import type { NodeDisk } from "./disk/node-disk.ts";
+import type { Access } from "./clients/access.ts";
 import type { CodeSwitch } from "./registry/next-code.ts";
 import type { HookLists, Hooks } from "./hooks.ts";
 import type { OutboxDelivery } from "./outbox/outbox-delivery.ts";
@@ -131,6 +132,8 @@ export interface Runtime extends TurnServices {
    * accept it, and grant the permissions of a node (the principal `ofNodes`).
    */
   readonly ownToken: string;
+  /** Decides which `auth` authenticates this node's clients. */
+  readonly access: Pick<Access, "isOpen" | "use" | "withhold" | "lockoutOf">;
   readonly operations: Pick<Operations, "get" | "isForClients" | "authorize">;
   readonly hooks: Pick<
     HookLists,

@@ -361,7 +361,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
     const { auth } = options;
     const client = this.#cluster.connect<F>([...this.#cluster.lives.keys()], {
       ...options,
-      auth: typeof auth === "function" ? () => awaitOutside(this.time, auth()) : auth,
+      auth: typeof auth === "function" ? () => awaitOutside(this.time, () => auth()) : auth,
     });
     const driven = drivenClient(this.#driver, await this.time.settled(client));
     this.#otherClients.push(driven);

@@ -1,4 +1,5 @@
 /** Passes HTTP requests to simulated nodes, through the gateway that real nodes use. */
+import type { UnderlyingDefaultSource } from "node:stream/web";
 import type { Gateway } from "../gateway/gateway.ts";
 import { LatticeError } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
@@ -17,12 +18,27 @@ export async function fetchFrom(
   const node = life.node!;
   if (!gateways.has(node)) gateways.set(node, openGateway(node));
   const gateway = await time.standStill(gateways.get(node)!);
-  const response = gateway.fetch(request);
-  const progress = { isAnswered: false };
-  void Promise.allSettled([response]).then(() => (progress.isAnswered = true));
-  // Reading the body and verifying a signature may take real time.
-  await runAtRealPace(time, () => progress.isAnswered || !["up", "paused"].includes(life.state));
-  if (progress.isAnswered) return response;
+  const paced = <T>(work: Promise<T>): Promise<T> => atRealPace(time, life, work);
+  const response = await paced(gateway.fetch(request));
+  const reader = response.body?.getReader();
+  if (reader === undefined) return response;
+  const source: UnderlyingDefaultSource = {
+    async pull(controller) {
+      const { done, value } = await paced<{ done: boolean; value?: unknown }>(reader.read());
+      if (done) controller.close();
+      else controller.enqueue(value);
+    },
+    cancel: (reason) => reader.cancel(reason),
+  };
+  return new Response(new ReadableStream(source, { highWaterMark: 0 }), response);
+}
+
+/** Runs the simulation until some work has ended. Reading a body or verifying a signature may take real time. */
+async function atRealPace<T>(time: VirtualTime, life: Life, work: Promise<T>): Promise<T> {
+  const progress = { isOver: false };
+  void Promise.allSettled([work]).then(() => (progress.isOver = true));
+  await runAtRealPace(time, () => progress.isOver || !["up", "paused"].includes(life.state));
+  if (progress.isOver) return work;
   throw new LatticeError("unavailable", `${life.id} stopped before it answered`);
 }
 

@@ -122,7 +122,8 @@ export interface ReleaseView {
   readonly at: number;
   readonly by: string;
   /** The deployed code. If absent, each node runs the code that it was started with. */
-  readonly bundle?: { readonly file: string; readonly sha256: string } | undefined;
+  readonly bundle?:
+    { readonly file: string; readonly sha256: string; readonly hasAuth?: true } | undefined;
   readonly rollbackTo?: number | undefined;
 }
 

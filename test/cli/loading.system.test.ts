@@ -365,20 +365,6 @@ test("an export that is plainly a misnamed auth is refused, unless auth is expor
   await load("export const author = () => null; export const authentication = {};");
 });
 
-test("deploy says that auth is not applied, however the file exports it", async () => {
-  const isTold = async (name: string, text: string): Promise<boolean> => {
-    const warnings: string[] = [];
-    const file = project({ [name]: text, "login.ts": "export const auth = () => null;" });
-    await bundleOf(file, [], (warning) => warnings.push(warning));
-    return warnings.some((warning) => warning.startsWith("auth is not applied"));
-  };
-  assert.ok(await isTold("main.ts", "export function auth() {}"));
-  assert.ok(await isTold("main.ts", `export * from "./login";`));
-  assert.ok(await isTold("main.cjs", "module.exports = { auth() {} };"));
-  assert.ok(!(await isTold("main.ts", `import { auth } from "./login"; export const a = auth;`)));
-  assert.ok(!(await isTold("main.cjs", "exports.functions = {};")));
-});
-
 test("dev notices a mapped file that appears, and watches it and the configurations", async () => {
   const configs = { "tsconfig.json": `{ "extends": "./base" }`, "base.json": paths };
   const main = project({ ...sources, "main.ts": `export * from "@/new";`, ...configs });

@@ -15,8 +15,8 @@ const node = await startNode({
   functions,
   listen: { port: 0 },
   logger: "silent",
-  auth: (shown) =>
-    auth({ ...shown, token: /who=(\w+)/.exec(String(shown.headers["cookie"]))?.[1] }),
+  auth: (shown, ctx) =>
+    auth({ ...shown, token: /who=(\w+)/.exec(String(shown.headers["cookie"]))?.[1] }, ctx),
 });
 const passOn = getRequestListener(node.fetch, { overrideGlobalObjects: false });
 const server = createServer((request, response) => void passOn(request, response));

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { SignJWT } from "jose";
-import { jwtAuth, type Authenticate, type JwtOptions } from "../../src/entry/node.ts";
+import { jwtAuth, type JwtOptions } from "../../src/entry/node.ts";
 import { tokenBytesMax, VerifiedTokens } from "../../src/gateway/auth/verified-tokens.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import { listen } from "./support/listen.ts";
@@ -24,7 +24,10 @@ function sign(key: KeyObject | Uint8Array, claims: object = {}, kid?: string): P
 }
 
 /** The id of the principal, or the code of the error. */
-async function outcome(auth: Authenticate, token: Promise<string>): Promise<string | undefined> {
+async function outcome(
+  auth: ReturnType<typeof jwtAuth>,
+  token: Promise<string>,
+): Promise<string | undefined> {
   try {
     return (await auth({ token: await token, headers: {}, remoteAddress: "" }))?.id;
   } catch (error) {

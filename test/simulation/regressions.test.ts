@@ -233,8 +233,9 @@ test("queryMany keeps the result of a key that moves to the asking node meanwhil
 
 test("a peer that forwards watches before it is linked is not taken for a guest", async () => {
   const platform = new VirtualTime({ seed: 1 }).node("n1");
-  const access = new Access(() => userNamed("guest"), platform);
-  const token = new Access(undefined, platform).ownToken;
+  const auth = () => userNamed("guest");
+  const access = new Access(auth, platform, () => auth);
+  const token = new Access(undefined, platform, () => auth).ownToken;
   const credentials = { token, headers: {}, remoteAddress: "" };
   await assert.rejects(access.admit(credentials), { code: "unavailable" });
   access.trust("n2", token);

@@ -35,9 +35,6 @@ const buildOptions = {
   logOverride: { "empty-import-meta": "error", ...computedNameMessages },
 } satisfies Esbuild.BuildOptions;
 
-/** Marks the file's export `auth` in the bundler's output, which shows whether there is one. */
-const authMark = /^latticeworkAuth\((.*)\);$/m;
-
 /**
  * Bundles a file of functions, and returns the code.
  * @param external packages that are installed on the nodes
@@ -62,9 +59,7 @@ export async function bundleOf(
       `${text}, so it will fail on the nodes: a computed import must have its file's real extension`,
     );
   const { code: output, mapComment } = outputOf(built);
-  if (exportsAuth(output))
-    warn("auth is not applied: the nodes keep the auth of their start file until you restart them");
-  const patched = withWholeCycles(withOptionalExtensions(output)).replace(authMark, "");
+  const patched = withWholeCycles(withOptionalExtensions(output));
   const { code, uses } = bindFileUses(patched, built.metafile);
   // Such code often never runs on a node, so it gets only a warning.
   const byOwner = new Map(uses.map((use) => [packageOf(use.file) ?? use.file, use]));
@@ -83,7 +78,7 @@ async function build(
 ): Promise<Built> {
   const stdin = {
     contents: `import * as all from ${JSON.stringify(path.resolve(file))}; 
-      latticeworkHost.exports = all; latticeworkAuth(all.auth);`,
+      latticeworkHost.exports = all;`,
     resolveDir: process.cwd(),
   };
   const buildWith = (...plugins: Esbuild.Plugin[]): Promise<Built> =>
@@ -123,12 +118,6 @@ function withOptionalExtensions(output: string): string {
 function withWholeCycles(output: string): string {
   const lazyImport = /\b(init_[\w$]+)\(\)(?=\.then\(\(\) => [\w$]+_exports\d*\))/g;
   return output.replace(lazyImport, "latticeworkAfter(() => {}, $1)");
-}
-
-function exportsAuth(output: string): boolean {
-  const [mark, value = ""] = authMark.exec(output)!;
-  // The exports of CommonJS are known only once it runs, so any mention counts.
-  return value.endsWith(".auth") ? /\bauth\b/.test(output.replace(mark, "")) : value !== "void 0";
 }
 
 /** The text of an error of the bundler, with advice. */

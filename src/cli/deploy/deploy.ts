@@ -6,7 +6,7 @@ import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { bundleOf } from "./bundle.ts";
 import { checkDeploy } from "./check.ts";
-import { orderRelease } from "./order-release.ts";
+import { orderRelease, reachFor } from "./order-release.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [file = ""] = invocation.words;
@@ -20,9 +20,17 @@ export const run: RunVerb = async (invocation, terminal) => {
     const most = `${limits.bundleBytesMax / 2 ** 20} MiB`;
     throw new UsageError(`the bundle is above ${most}: leave large packages out with --external`);
   }
-  const query = { file: path.basename(file), trialMs: String(trialMs ?? "") };
+  const query = {
+    file: path.basename(file),
+    trialMs: String(trialMs ?? ""),
+    ...(invocation.options["force"] === true && { force: "" }),
+  };
   if (invocation.options["check"] === true)
     return checkDeploy({ query, body }, invocation, terminal);
-  const forced = { ...query, ...(invocation.options["force"] === true && { force: "" }) };
-  return orderRelease({ page: "deploy", query: forced, body }, invocation, terminal);
+  return orderRelease(
+    { page: "deploy", query, body },
+    await reachFor(invocation),
+    invocation,
+    terminal,
+  );
 };

@@ -11,15 +11,16 @@ import { Operator } from "../operate/operator.ts";
 import { Cluster } from "../state/cluster.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Invocation } from "../verb.ts";
-import { answerMsMax, followOrder } from "./follow-order.ts";
+import { answerMsMax, followOrder, type Entry } from "./follow-order.ts";
 import { impactTexts } from "./impact-text.ts";
 
-interface Deployed {
+export interface Deployed {
   readonly release: ReleaseView;
   readonly nodes: readonly string[];
   readonly behind: readonly NodeProblem[];
   readonly impact?: readonly Impact[];
   readonly unprepared?: readonly NodeProblem[];
+  readonly hasOlderAuth?: true;
 }
 
 interface NodeProblem {
@@ -33,15 +34,28 @@ export interface ReleaseOrder {
   readonly body: string;
 }
 
+/** The node that is to get an order, its status before that, and its cluster. */
+interface Reached extends Entry {
+  readonly cluster: Cluster;
+}
+
+export async function reachFor(invocation: Invocation): Promise<Reached> {
+  const [operator, cluster] = [await Operator.reach(invocation), await Cluster.reach(invocation)];
+  return { operator, cluster, before: await operator.status() };
+}
+
+export function queryOf(words: ReleaseOrder["query"], id: string): string {
+  return String(new URLSearchParams({ ...words, id, by: userName() }));
+}
+
 export async function orderRelease(
   { page, query, body }: ReleaseOrder,
+  { operator, cluster, before }: Reached,
   invocation: Invocation,
   terminal: Terminal,
 ): Promise<ExitCode> {
-  const [operator, cluster] = [await Operator.reach(invocation), await Cluster.reach(invocation)];
-  const before = await operator.status();
   const id = randomUUID();
-  const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
+  const target = `${page}?${queryOf(query, id)}`;
   terminal.progress(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );
@@ -59,6 +73,17 @@ export async function orderRelease(
       tellReasons(error, invocation, terminal);
       throw error;
     });
+  const { stuckTaskCount } = await overviewOf(operator);
+  return tellDeployed(deployed, invocation, terminal, stuckTaskCount);
+}
+
+/** @param stuckTaskCount how many tasks lack code now */
+export function tellDeployed(
+  deployed: Deployed,
+  invocation: Invocation,
+  terminal: Terminal,
+  stuckTaskCount = 0,
+): ExitCode {
   const { release, nodes, behind, impact = [], unprepared = [] } = deployed;
   terminal.result(deployed, () => `${titleOf(release)} runs on ${counted(nodes.length, "node")}`);
   for (const { node, problem } of behind) {
@@ -72,7 +97,12 @@ export async function orderRelease(
     terminal.comment(`${terminal.paint("yellow", "●")} ${text}`);
   }
   if (impact.some(isRefused)) terminal.comment("Repair the data, or deploy code that fits it.");
-  await warnOfStuckTasks(operator, terminal);
+  if (stuckTaskCount > 0) {
+    const what = `this release leaves ${counted(stuckTaskCount, "task")} waiting for missing code`;
+    terminal.comment(`${terminal.paint("yellow", "●")} ${what}`);
+  }
+  if (deployed.hasOlderAuth === true)
+    terminal.comment(`${terminal.paint("yellow", "●")} ${olderAuthText(release)}`);
   terminal.next(["status", ...givenNode(invocation)]);
   return behind.length === 0 ? exitCodes.ok : exitCodes.unhealthy;
 }
@@ -87,12 +117,9 @@ function tellReasons(error: unknown, invocation: Invocation, terminal: Terminal)
     terminal.comment(`${terminal.paint("red", "✖")} ${text}`);
 }
 
-/** Says how many tasks lack code now. The release stands even if the node cannot tell. */
-async function warnOfStuckTasks(operator: Operator, terminal: Terminal): Promise<void> {
-  const { stuckTaskCount = 0 } = await overviewOf(operator);
-  if (stuckTaskCount === 0) return;
-  const what = `this release leaves ${counted(stuckTaskCount, "task")} waiting for missing code`;
-  terminal.comment(`${terminal.paint("yellow", "●")} ${what}`);
+function olderAuthText({ bundle, rollbackTo }: ReleaseView): string {
+  const whose = bundle?.hasAuth === true ? `release ${rollbackTo}` : "the start file";
+  return `this also brings back the auth of ${whose}: tokens that you have removed since work again`;
 }
 
 /** Returns a node's overview, which is empty if the node does not answer. */

@@ -46,7 +46,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
   const node = await startNode({
     functions,
     ...ofParent,
-    auth: auth && ((credentials) => program.auth!(credentials)),
+    auth: auth && ((credentials, ctx) => program.auth!(credentials, ctx)),
     // Only nodes with `auth` need a secret, to link to those of another command.
     secret: auth && secretFromEnvironment(),
     cluster: options["cluster"] as string,

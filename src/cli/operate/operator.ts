@@ -23,6 +23,7 @@ interface Sending {
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   readonly body?: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 interface Problem {
@@ -171,6 +172,15 @@ export class Operator {
     return this.#json("POST", page, { ...until, body });
   }
 
+  /** Posts a request with further headers. */
+  postWith<T>(
+    page: string,
+    headers: Readonly<Record<string, string>>,
+    timeoutMs = answerTimeoutMs,
+  ): Promise<T> {
+    return this.#json("POST", page, { headers, ...(timeoutMs < Infinity && { timeoutMs }) });
+  }
+
   /** Makes a GET request, and repeats it at another node if this one is unavailable. */
   async #ask<T>(page: string, timeoutMs: number): Promise<T> {
     try {
@@ -195,12 +205,12 @@ export class Operator {
   async #fetch(
     method: string,
     page: string,
-    { timeoutMs, signal, body }: Sending = {},
+    { timeoutMs, signal, body, headers }: Sending = {},
   ): Promise<Response> {
     const until = timeoutMs === undefined ? signal : AbortSignal.timeout(timeoutMs);
     const response = await fetchFromNode(this.#address, `admin/${page}`, {
       method,
-      headers: { [clockHeader]: instantText(Date.now()) },
+      headers: { ...headers, [clockHeader]: instantText(Date.now()) },
       ...(body === undefined ? {} : { body }),
       ...(until === undefined ? {} : { signal: until }),
     }).catch((error: unknown) => {

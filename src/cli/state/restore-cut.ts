@@ -2,6 +2,7 @@
  * Restores a consistent backup in two passes, as described in
  * `features/backup/README.md`.
  */
+import { LatticeError } from "latticework";
 import type { Terminal } from "../terminal.ts";
 import type { Backup } from "./backup-file.ts";
 import type { Cluster } from "./cluster.ts";
@@ -40,6 +41,7 @@ export async function restoreCut(restoring: Restoring): Promise<Restored> {
   const plan = await planOf(restoring.backup);
   const passes = new Passes(restoring, plan);
   await passes.run();
+  await passes.switchCode();
   const { written, isStopped } = passes;
   return { written, leftOut: restoring.withCode ? 0 : plan.codeCount, isFinished: !isStopped };
 }
@@ -69,6 +71,20 @@ class Passes {
     if (first === undefined || this.isStopped) return;
     await this.#writeOne("begin", first.line);
     await this.#pass("fill", isActive);
+  }
+
+  /** The backup's code comes with its own `auth`, which may refuse this command, so it begins to run last. */
+  async switchCode(): Promise<void> {
+    const { history } = this.#plan;
+    const { withCode, terminal, cluster } = this.#restoring;
+    if (history === undefined || !withCode || this.isStopped) return;
+    await this.#writeOne("fill", history);
+    terminal.comment(
+      "The backup also brings back its deployed code, with the auth that it exports: tokens that you have removed since work again.",
+    );
+    await cluster.whenSaved().catch((error: unknown) => {
+      if (!(error instanceof LatticeError) || error.retryable) throw error;
+    });
   }
 
   /**
@@ -101,7 +117,9 @@ class Passes {
       path: backup.file,
       bytes: backup.manifest.bytes,
       edit: (text) =>
-        isWanted(text) && (withCode || !isCode(text)) ? this.#plan.trimmed(text) : "",
+        isWanted(text) && (withCode ? text !== this.#plan.history?.text : !isCode(text))
+          ? this.#plan.trimmed(text)
+          : "",
     });
     this.written += written;
   }

@@ -18,12 +18,15 @@ export class RestorePlan {
   firstActive: number | undefined;
   /** The number of lines that hold deployed code. */
   codeCount = 0;
+  /** The line that says which of that code runs, if there is one. */
+  history: { readonly number: number; readonly text: string } | undefined;
   /** The caller ids of the outgoing calls that were still pending when the backup was taken. */
   readonly #sends = new Set<unknown>();
 
   /** Adds a line of the backup to the plan. Lines must be passed in order. */
   note(number: number, text: string): void {
     if (isCode(text)) this.codeCount += 1;
+    if (isCode(text) && text.includes('"key":"{code}history"')) this.history = { number, text };
     if (!isActive(text)) return;
     this.firstActive ??= number;
     if (!text.includes('"sends":')) return;

@@ -9,6 +9,7 @@ import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
+import type { Credentials } from "../../runtime/clients/access.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeStore } from "./code-store.ts";
 import { checkWhile, type Beside } from "./impact/deploy-check.ts";
@@ -16,6 +17,7 @@ import { definitionsIn, deployPlans, rollbackPlans, type Definitions } from "./i
 import { Survey, warningsIn } from "./impact/survey.ts";
 import { prepareAll, type Plan, type Unprepared } from "./preparation.ts";
 import {
+  bringsOlderAuth,
   newerOf,
   numberOf,
   refusal,
@@ -42,15 +44,19 @@ export interface Deployed {
   readonly impact?: readonly Impact[];
   /** The nodes that build indexes only now, while searches wait. Absent if there are none. */
   readonly unprepared?: readonly Unprepared[];
+  /** Is present if an earlier `auth` is in force again, which may accept logins that were revoked since. */
+  readonly hasOlderAuth?: true;
 }
 
-type Warnings = Pick<Deployed, "impact" | "unprepared">;
+type Warnings = Pick<Deployed, "impact" | "unprepared" | "hasOlderAuth">;
 
-interface DeployOptions {
+export interface DeployOptions {
   /** How long this node tries the code before the others load it. */
   readonly trialMs?: number | undefined;
   /** Whether to deploy whatever the check of the keys finds. */
   readonly force?: boolean;
+  /** The credentials with which the new `auth` must allow a deploy. Without them, it is not tried. */
+  readonly caller?: Credentials | undefined;
 }
 
 /** A deploy or rollback that this node performs. */
@@ -115,30 +121,33 @@ export class Deploys {
   async #deploy(
     order: Order,
     work: Work,
-    { file, source, trialMs, force = false }: { file: string; source: Uint8Array } & DeployOptions,
+    { file, source, ...options }: { file: string; source: Uint8Array } & DeployOptions,
   ): Promise<Deployed> {
     const { platform, clusterNow } = this.#runtime;
     let impact: readonly Impact[] = [];
     let unprepared: readonly Unprepared[] = [];
     const deployed = await this.#release(order, async (history, publish) => {
       const id = `${numberOf(history) + 1}-${platform.ids.unique()}`;
-      const bundle = this.#bundleOf(id, file, source);
-      this.#onTrial.add(bundle);
+      const uploaded = this.#bundleOf(id, file, source);
+      let bundle: Bundle;
+      this.#onTrial.add(uploaded);
       try {
-        await this.#store.put(bundle, source);
-        const survey = await this.#try(bundle, source, trialMs);
+        await this.#store.put(uploaded, source);
+        const tried = await this.#try(uploaded, source, options);
+        const { survey } = tried;
+        bundle = tried.bundle;
         // No key works under code that no node can load, so other code makes nothing worse.
-        const isForced = force || this.running.phase === "broken";
+        const isForced = options.force === true || this.running.phase === "broken";
         const build = (beside: Beside): Promise<readonly Unprepared[]> =>
           this.#prepare(order, work, history, { bundle, isUrgent: false, ...beside });
         unprepared = await checkWhile(survey, build, { isForced, work });
         impact = warningsIn(survey.impact);
       } catch (error) {
         // If this fails, the next deploy deletes the bundle.
-        await this.#store.drop(bundle).catch(() => undefined);
+        await this.#store.drop(uploaded).catch(() => undefined);
         throw error;
       } finally {
-        this.#onTrial.delete(bundle);
+        this.#onTrial.delete(uploaded);
       }
       return publish(withDeploy(history, order, bundle, clusterNow()));
     });
@@ -152,11 +161,11 @@ export class Deploys {
   async check(
     file: string,
     source: Uint8Array,
-    trialMs?: number,
+    options: DeployOptions = {},
   ): Promise<AsyncIterable<CheckProgress>> {
     const { platform } = this.#runtime;
     const bundle = this.#bundleOf(`0-${platform.ids.unique()}`, file, source);
-    const survey = await this.#try(bundle, source, trialMs);
+    const { survey } = await this.#try(bundle, source, options);
     return (async function* () {
       for (const steps of [survey.sample(), survey.rest(0)])
         for await (const _ of steps) yield { keyCount: survey.keyCount };
@@ -168,11 +177,16 @@ export class Deploys {
    * Returns the cluster to the code of release `to`, or of the previous release.
    * @throws LatticeError as `deploy` and `withRollback` do
    */
-  rollBack(order: Order, to: number | undefined): Promise<Deployed> {
-    return this.#once(order, (work) => this.#rollBack(order, work, to));
+  rollBack(order: Order, to: number | undefined, caller?: Credentials): Promise<Deployed> {
+    return this.#once(order, (work) => this.#rollBack(order, work, to, caller));
   }
 
-  async #rollBack(order: Order, work: Work, to: number | undefined): Promise<Deployed> {
+  async #rollBack(
+    order: Order,
+    work: Work,
+    to: number | undefined,
+    caller?: Credentials,
+  ): Promise<Deployed> {
     const before = this.#definitions();
     let unprepared: readonly Unprepared[] = [];
     const deployed = await this.#release(order, async (history, publish) => {
@@ -186,7 +200,7 @@ export class Deploys {
       const next = (): History => withRollback(history, order, to, this.#runtime.clusterNow());
       const { bundle } = next()[0]!;
       // The code has had its trial, and a rollback is urgent.
-      await this.#verify(bundle, 0);
+      await this.#verify(bundle, { trialMs: 0, caller });
       unprepared = await this.#prepare(order, work, history, { bundle, isUrgent: true });
       return publish(next());
     });
@@ -283,7 +297,9 @@ export class Deploys {
     if (made === undefined && wasElsewhere)
       throw refusal("the same order has just failed or been replaced; check latticework status");
     const release = made ?? (await make(history, publish));
-    return { release, ...(await this.spread(release.number)) };
+    const before = history.find(({ number }) => number === release.number - 1);
+    const older = bringsOlderAuth(before, release) && ({ hasOlderAuth: true } as const);
+    return { release, ...older, ...(await this.spread(release.number)) };
   }
 
   #bundleOf(id: string, file: string, source: Uint8Array): Bundle {
@@ -295,23 +311,33 @@ export class Deploys {
     return this.running.phase === "running" ? definitionsIn(this.#runtime.registry) : new Map();
   }
 
-  /** Has all nodes load a new bundle, and returns the survey of its impact on their keys. */
-  async #try(bundle: Bundle, source: Uint8Array, trialMs: number | undefined): Promise<Survey> {
+  /** Has all nodes load a new bundle. Returns it as `#verify` does, and the survey of its impact on their keys. */
+  async #try(
+    uploaded: Bundle,
+    source: Uint8Array,
+    { trialMs, caller }: DeployOptions,
+  ): Promise<{ readonly bundle: Bundle; readonly survey: Survey }> {
     const { requests } = this.#runtime;
     const usualMs = requests.peers.length === 0 ? defaultTrialMs.alone : defaultTrialMs.cluster;
-    await this.#verify(bundle, trialMs ?? usualMs, source);
+    const bundle = (await this.#verify(uploaded, { trialMs: trialMs ?? usualMs, caller }, source))!;
     const next = this.running.definitionsOf(bundle.id);
     if (next === undefined) throw refusal("too many deploys and checks are under way; try again");
     const plans = deployPlans(this.#definitions(), next, bundle.id);
-    return new Survey(this.#runtime, plans, bundle);
+    return { bundle, survey: new Survey(this.#runtime, plans, bundle) };
   }
 
   /**
    * Checks that every node can load the bundle. This node goes first, so code that blocks or ends a
    * process affects only one node.
+   * @returns the bundle, with what loading it has shown
    */
-  async #verify(bundle: Bundle | undefined, trialMs: number, source?: Uint8Array): Promise<void> {
-    const { self, requests, cluster, scheduler } = this.#runtime;
+  async #verify(
+    given: Bundle | undefined,
+    { trialMs, caller }: Pick<DeployOptions, "caller"> & { readonly trialMs: number },
+    source?: Uint8Array,
+  ): Promise<Bundle | undefined> {
+    const { self, requests, cluster, scheduler, access } = this.#runtime;
+    let bundle = given;
     const verifyOn = async (node: NodeId): Promise<void> => {
       let problem: string | null;
       try {
@@ -331,9 +357,14 @@ export class Deploys {
       if (problem !== "") throw refusal(`on ${node}, the code ${problem}`);
     };
     await verifyOn(self);
+    const auth = bundle && this.running.authOf(bundle.id);
+    if (auth !== undefined) bundle = { ...bundle!, hasAuth: true };
+    const lockout = caller && (await access.lockoutOf(caller, auth));
+    if (lockout) throw lockedOut(lockout);
     const problem = bundle && (await problemInTrial(this.#runtime, this.#world, bundle, trialMs));
     if (problem !== undefined) throw refusal(`on ${self}, the code ${problem}`);
     await Promise.all(requests.peers.map(verifyOn));
+    return bundle;
   }
 }
 
@@ -352,6 +383,13 @@ function withWarnings(
     ...(impact.length > 0 && { impact }),
     ...(unprepared.length > 0 && { unprepared }),
   };
+}
+
+function lockedOut(why: string): LatticeError {
+  return refusal(
+    `the auth that would be in force might lock you out: ${why}. It should let you deploy even while ` +
+      "every read of the cluster fails, so check operators' tokens first. To go on anyway, add --force",
+  );
 }
 
 function cameFirst(): LatticeError {

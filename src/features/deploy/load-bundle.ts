@@ -35,7 +35,7 @@ interface Host {
 export const loadMsMax = 20_000;
 
 /**
- * Runs a bundle's top level and returns the functions that it exports.
+ * Runs a bundle's top level and returns what it exports.
  * @throws Error that says why the bundle does not load
  */
 export async function loadBundle(
@@ -43,7 +43,7 @@ export async function loadBundle(
   source: Uint8Array,
   modules: OwnModules,
   timers: Timers,
-): Promise<Functions> {
+): Promise<{ readonly functions: Functions; readonly auth: unknown }> {
   const text = new TextDecoder().decode(source);
   // Two copies of Yjs do not recognize each other's types.
   if (text.includes('latticeworkHost.require("yjs")')) await loadYjs();
@@ -67,7 +67,7 @@ export async function loadBundle(
   checkFunctionSet(functions);
   if (codeFunction in functions) throw new Error(`the name ${codeFunction} is reserved`);
   if (lacksYjs(functions)) await loadYjs();
-  return functions;
+  return { functions, auth: host.exports!["auth"] };
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Functions } from "../../definition/function-definition.ts";
 import { residentBytes } from "../../platform/node/crash-witness.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 import type { Platform } from "../../platform/platform.ts";
+import type { AuthOption } from "../../runtime/clients/access.ts";
 import { CrashRecord, holdMs } from "./crash-record.ts";
 import { loadBundle, loadMsMax, type OwnModules } from "./load-bundle.ts";
 import { Probation } from "./probation.ts";
@@ -63,8 +64,9 @@ export async function realCode(
     }
     if (release !== undefined) crashes.watch(release);
     const bundle = release?.bundle;
-    const functions = bundle === undefined ? own : await world.load(bundle, remembered.source);
-    return { world: { ...world, remembered }, functions };
+    const { functions = own, auth } =
+      (bundle && (await world.load(bundle, remembered.source))) ?? {};
+    return { world: { ...world, remembered: { ...remembered, auth } }, functions };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT")
       logger.warn("the deployed code in the data folder is ignored", { error });
@@ -82,7 +84,11 @@ function loaderOf(modules: OwnModules, { timers, clock }: Platform): CodeWorld["
     const beganAt = clock.now();
     if (failed?.id === bundle.id && beganAt < failed.at + holdMs) throw failed.error;
     try {
-      return await loadBundle(bundle, source, isNew ? modules : forStoredCode(modules), timers);
+      const provided = isNew ? modules : forStoredCode(modules, bundle.hasAuth);
+      const { functions, auth } = await loadBundle(bundle, source, provided, timers);
+      if (!(isNew ? auth !== undefined : bundle.hasAuth)) return { functions };
+      if (typeof auth === "function") return { functions, auth: auth as AuthOption };
+      throw new Error("its export auth must be a function (credentials, ctx) => principal");
     } catch (error) {
       const at = clock.now();
       if (at - beganAt > loadMsMax / 2) failed = { id: bundle.id, at, error };

@@ -15,6 +15,8 @@ export interface Bundle {
   readonly bytes: number;
   /** The name of the file that the bundle was built from. */
   readonly file: string;
+  /** Is present if the bundle's export `auth` authenticates clients. Releases of 0.8.0 and earlier lack it. */
+  readonly hasAuth?: true;
 }
 
 /** One deploy or rollback. */
@@ -86,6 +88,12 @@ export function withRollback(
   }
   const { bundle, previous } = target ?? {};
   return extended(history, { ...order, bundle, previous, rollbackTo }, now);
+}
+
+/** Whether a release puts an `auth` in force that another has replaced: that of an earlier release, or of the start file. */
+export function bringsOlderAuth(before: Release | undefined, next: Release): boolean {
+  const [had, has] = [before, next].map((release) => release?.bundle?.hasAuth === true);
+  return has ? next.rollbackTo !== undefined : had!;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Keeps this node running the newest release in the cluster's history. */
 import type { Functions } from "../../definition/function-definition.ts";
 import { LatticeError } from "../../model/error.ts";
+import type { AuthOption } from "../../runtime/clients/access.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeSwitch, Preparation } from "../../runtime/registry/next-code.ts";
 import { Registry } from "../../runtime/registry/registry.ts";
@@ -30,12 +31,12 @@ export interface CodeWorld {
   readonly remembered: Running | undefined;
   readonly sha256: (source: Uint8Array) => string;
   /**
-   * Loads a bundle and returns the functions that it defines.
+   * Loads a bundle and returns what it exports.
    * @param isNew whether a deploy or a check has just brought the bundle to this node. Any other
    *   bundle may name options that no longer exist.
    * @throws Error that explains why loading failed
    */
-  readonly load: (bundle: Bundle, source: Uint8Array, isNew?: boolean) => Promise<Functions>;
+  readonly load: (bundle: Bundle, source: Uint8Array, isNew?: boolean) => Promise<Program>;
   /** Caches the running release in the data folder. Never rejects. */
   readonly remember: (running: Running) => Promise<void>;
   readonly residentBytes: () => number;
@@ -48,14 +49,19 @@ export interface CodeWorld {
   readonly close: () => void;
 }
 
-export interface Running {
+export interface Program {
+  readonly functions: Functions;
+  /** If this is absent, the `auth` that the node was started with applies. */
+  readonly auth?: AuthOption | undefined;
+}
+
+export interface Running extends Pick<Program, "auth"> {
   readonly history: History;
   /** The bundle of the newest release. Empty if the node runs the code that it was started with. */
   readonly source: Uint8Array;
 }
 
-interface Loaded {
-  readonly functions: Functions;
+interface Loaded extends Program {
   readonly source: Uint8Array;
 }
 
@@ -101,6 +107,9 @@ export class RunningCode {
     this.#running = world.remembered;
     this.history = world.remembered?.history ?? [];
     runtime.registry.isProvisional = true;
+    // The node's own `auth` names these functions, even while a release runs in their place.
+    runtime.registry.learnNames(world.own);
+    runtime.access.withhold("this node is fetching the deployed code: try again");
   }
 
   /** The number of the release that this node runs. */
@@ -158,6 +167,11 @@ export class RunningCode {
       ? this.#switched!.functions
       : this.#verified.get(bundleId)?.functions;
     return functions && definitionsIn(new Registry(functions));
+  }
+
+  /** The `auth` that a verified bundle exports, if any. */
+  authOf(bundleId: string): AuthOption | undefined {
+    return this.#verified.get(bundleId)?.auth;
   }
 
   /** The functions that this node serves, in a registry of their own, since a trial may interrupt them. */
@@ -221,7 +235,9 @@ export class RunningCode {
     if (known.length === 0 && this.#running === undefined) return;
     this.history = known.reduce(newerOf, this.history);
     try {
+      this.#checkGuarded(this.history[0]?.bundle?.hasAuth === true);
       if (this.history !== this.#running?.history) await this.#switchTo(this.history);
+      else if (this.phase !== "running") this.#runtime.access.use(this.#running.auth);
       if (this.phase === "starting") this.#mentionOverride();
       this.phase = "running";
       this.#runtime.registry.isProvisional = false;
@@ -229,6 +245,17 @@ export class RunningCode {
     } catch (error) {
       await this.#failed(error);
     }
+  }
+
+  /**
+   * A node that was started without `auth` links to any local process, and has chosen its defaults
+   * accordingly. So a release cannot give it one.
+   */
+  #checkGuarded(hasAuth: boolean): void {
+    if (!hasAuth || !this.#runtime.access.isOpen) return;
+    throw new Error(
+      "it exports auth, but this node was started without: restart the nodes with a file that exports auth",
+    );
   }
 
   /**
@@ -270,14 +297,16 @@ export class RunningCode {
     const [release] = history;
     if (release !== undefined) await this.#checkCrashes(release);
     const id = release?.bundle?.id ?? "";
-    const { functions, source } = this.#verified.get(id) ?? (await this.#load(release?.bundle));
+    const { functions, source, auth } =
+      this.#verified.get(id) ?? (await this.#load(release?.bundle));
     this.#verified.delete(id);
     this.#switched = { id, functions };
     await this.#world.remember({ history, source });
     // Kinds were checked against the release before, which this node may never have run.
     if (release !== undefined) this.#runtime.replaceFunctions(functions, this.#switchOf(release));
     this.#preparing = undefined;
-    this.#running = { history, source };
+    this.#running = { history, source, auth };
+    this.#runtime.access.use(auth);
     if (release === undefined) return;
     const fields = { release: release.number, by: release.by, sha256: release.bundle?.sha256 };
     this.#runtime.platform.logger.info("runs another release", fields);
@@ -302,9 +331,19 @@ export class RunningCode {
     const problem = `release ${numberOf(this.history)} ${reasonOf(error)}`;
     if (problem !== this.#loadProblem) this.#runtime.platform.logger.error(problem);
     this.#loadProblem = problem;
-    if (this.phase !== "starting") return;
-    if (!(await this.#isRunElsewhere())) this.phase = "broken";
-    else if (!isPassing(error)) this.#runtime.fatal(new LatticeError("incompatible", problem));
+    if (this.phase === "starting") {
+      if (!(await this.#isRunElsewhere())) this.phase = "broken";
+      else if (!isPassing(error)) this.#runtime.fatal(new LatticeError("incompatible", problem));
+    }
+    if (this.phase === "broken") this.#admitWithoutCode();
+  }
+
+  /** The node's own `auth` may accept what the release's refuses, so it cannot stand in for that. */
+  #admitWithoutCode(): void {
+    const { access } = this.#runtime;
+    if (this.history[0]?.bundle?.hasAuth !== true) return access.use();
+    const way = "run latticework rollback with LATTICEWORK_SECRET";
+    access.withhold(`this node cannot load the deployed auth, and its log says why: ${way}`);
   }
 
   /**
@@ -316,6 +355,7 @@ export class RunningCode {
     try {
       if (bundle !== undefined) this.#world.probation.begin(bundle);
       const loaded = await this.#load(bundle, source);
+      this.#checkGuarded(loaded.auth !== undefined);
       // A node that serves nothing may still have the definitions of its start file.
       if (this.phase === "running") this.#runtime.registry.checkReplacement(loaded.functions);
       if (bundle !== undefined) this.#verified.set(bundle.id, loaded);
@@ -330,7 +370,7 @@ export class RunningCode {
   async #load(bundle: Bundle | undefined, given?: Uint8Array): Promise<Loaded> {
     if (bundle === undefined) return { functions: this.#world.own, source: noSource };
     const source = given ?? (await this.#fetch(bundle));
-    return { functions: await this.#world.load(bundle, source, given !== undefined), source };
+    return { ...(await this.#world.load(bundle, source, given !== undefined)), source };
   }
 
   async #fetch(bundle: Bundle): Promise<Uint8Array> {

@@ -25,8 +25,11 @@ interface Main {
 /** Why `crdt` would refuse each of these fields of stored releases. */
 const refusals = new WeakMap<AnyKind, string>();
 
-/** Returns the modules for a bundle that the cluster has stored. */
-export function forStoredCode(modules: OwnModules): OwnModules {
+/**
+ * Returns the modules for a bundle that the cluster has stored.
+ * @param hasAuth whether its `auth` is used. If not, its list of tokens need not be valid
+ */
+export function forStoredCode(modules: OwnModules, hasAuth = false): OwnModules {
   const main = modules["latticework"] as Main;
   const kinds = Object.entries(main.crdt).map(([name, declare]) => [name, lenient(name, declare)]);
   const crdt = Object.fromEntries(kinds) as Main["crdt"];
@@ -38,8 +41,10 @@ export function forStoredCode(modules: OwnModules): OwnModules {
       defineFunction: droppingRetired(main.defineFunction),
       defineWebhook: defineUnguardedWebhook,
     },
-    // A release's `auth` is never used.
-    "latticework/node": { ...(modules["latticework/node"] as object), tokenAuth: () => noop },
+    "latticework/node": {
+      ...(modules["latticework/node"] as object),
+      ...(!hasAuth && { tokenAuth: () => noop }),
+    },
   };
 }
 

@@ -12,7 +12,7 @@ export const watchdogModes = ["off", "warn", "exit", "always-exit"] as const;
  *   majority of nodes has received the warning and can take over.
  * - `always-exit`: it kills its process even without that majority.
  *
- * For `auth` and webhooks, which cannot be quarantined, `exit` acts like `always-exit`.
+ * For `auth`, routes and webhooks, which cannot be quarantined, `exit` acts like `always-exit`.
  */
 export type WatchdogMode = (typeof watchdogModes)[number];
 

@@ -7,6 +7,7 @@ import type { SearchInput } from "../../definition/search.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
+import type { Principal } from "../../model/principal.ts";
 import type { Value } from "../../model/value.ts";
 import { AbortListeners } from "../../platform/abort-listeners.ts";
 import { DeadlineWheel, notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
@@ -25,6 +26,8 @@ export interface Searching {
   /** The time of the monotonic clock at which the search ends, even if its own timeout is later. */
   readonly deadlineAt: number;
   readonly signal?: AbortSignal;
+  /** The user whose grants the search's queries need. Without one, they need none. */
+  readonly principal?: Principal | undefined;
 }
 
 export class OwnSearches {
@@ -79,7 +82,7 @@ export class OwnSearches {
       );
       this.#open.set(number, fail);
       this.#wasUsed = true;
-      void this.#search(call, by.requester, now + timeoutMs, () => isOpen)
+      void this.#search(call, by, now + timeoutMs, () => isOpen)
         .then(resolve, reject)
         .then(end);
     });
@@ -99,7 +102,7 @@ export class OwnSearches {
 
   async #search(
     { functionName, operation, input }: HandleCall,
-    requester: Requester,
+    { requester, principal }: Searching,
     deadlineAt: number,
     isWanted: () => boolean,
   ): Promise<unknown> {
@@ -110,7 +113,7 @@ export class OwnSearches {
     while (isWanted()) {
       const timeoutMs = deadlineAt - platform.clock.now();
       try {
-        const options = { functionName, timeoutMs, isWanted, requester };
+        const options = { functionName, timeoutMs, isWanted, requester, principal };
         const answer = await requests.ask<Value, Value>(self, operation, search, options);
         // The results of queries are copies already, whereas matches belong to the index.
         return runsQuery(input as SearchInput) ? answer : copyOf(answer);
@@ -124,10 +127,11 @@ export class OwnSearches {
   }
 }
 
-function ofProcess({ options }: HandleCall): Searching {
-  const { principal, chain, readTag } = plainMetadata;
-  const requester = { principal, chain, trace: options.traceparent ?? "", readTag };
-  return { requester, deadlineAt: Infinity };
+/** Describes a search that the node's own process makes, perhaps for a user. */
+export function ofProcess({ options }: HandleCall, user?: Principal): Searching {
+  const { chain, readTag } = plainMetadata;
+  const requester = { principal: user?.id ?? "", chain, trace: options.traceparent ?? "", readTag };
+  return { requester, deadlineAt: Infinity, principal: user };
 }
 
 function cancelled(functionName: string, signal: AbortSignal): LatticeError {

@@ -10,12 +10,16 @@ import { checkStateReader } from "../../runtime/clients/state-access.ts";
 /** @throws LatticeError with which the watch ends */
 export function checkWatch(runtime: Runtime, message: WatchMessage, principal: Principal): void {
   checkKey(message.key);
-  checkAccess(runtime, message, principal);
+  checkWatchAccess(runtime, message, principal);
   checkTarget(runtime, message);
 }
 
-function checkAccess(runtime: Runtime, message: WatchMessage, principal: Principal): void {
-  const { registry, operations } = runtime;
+/** @throws LatticeError unless the principal may see what the watch would show */
+export function checkWatchAccess(
+  { registry, operations }: Pick<Runtime, "registry" | "operations">,
+  message: Pick<WatchMessage, "functionName" | "key" | "field" | "query" | "input">,
+  principal: Principal,
+): void {
   const { functionName, key, field, query } = message;
   if (!query) checkStateReader(registry, message, principal);
   else if (operations.isForClients(field)) {

@@ -3,14 +3,15 @@
  *
  *   POST /admin/deploy?file=functions.ts     the body is a bundle
  *          &trialMs=…                        how long one node tries it first
- *          &force                            deploy whatever the check of the keys finds
+ *          &force                            deploy whatever the checks of the keys and of `auth` find
  *   POST /admin/check-deploy?file=…          the same, but it only reports
  *   POST /admin/rollback?to=3                without `to`, one release back
+ *          &force                            whatever the check of `auth` finds
  *          &id=…                             a repeated request creates no second release
  *          &by=…                             the author, if there is no `auth`
  */
 import { codeFunction } from "../../features/deploy/code-store.ts";
-import type { Deployed, Deploys } from "../../features/deploy/deploys.ts";
+import type { Deployed, DeployOptions, Deploys } from "../../features/deploy/deploys.ts";
 import type { Order } from "../../features/deploy/releases.ts";
 import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
 import { LatticeError, withDetails } from "../../model/error.ts";
@@ -20,7 +21,8 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { HttpRequest } from "../../transport/http.ts";
 import { isLoopbackAddress, isLoopbackHostHeader } from "../../transport/loopback.ts";
 import { hasRelayHeader } from "../../transport/node/port-policy.ts";
-import { demand, type AdmittedRequest } from "../authorization.ts";
+import { credentialsOf, demand, type AdmittedRequest } from "../authorization.ts";
+import { secretHolder } from "./secret-proof.ts";
 
 const nameLengthMax = 256;
 /**
@@ -33,10 +35,9 @@ export async function deploy(node: LatticeNode, request: AdmittedRequest): Promi
   const deploys = demandDeploy(node, request);
   const source = await request.http.readBody(limits.bundleBytesMax);
   const file = wordOf(request, "file") ?? "";
-  const [order, trialMs] = [orderOf(node, request), trialMsOf(request)];
-  const force = new URLSearchParams(request.query).has("force");
+  const [order, options] = [orderOf(node, request), optionsOf(request)];
   try {
-    return shownTo(request, await deploys.deploy(order, file, source, { trialMs, force }));
+    return shownTo(request, await deploys.deploy(order, file, source, options));
   } catch (error) {
     if (!(error instanceof LatticeError) || error.data === undefined) throw error;
     throw withDetails(error, { data: shownTo(request, error.data as Surveyed) });
@@ -51,7 +52,7 @@ export async function checkDeploy(
 ): Promise<AsyncIterable<CheckProgress>> {
   const deploys = demandDeploy(node, request);
   const source = await request.http.readBody(limits.bundleBytesMax);
-  const steps = await deploys.check(wordOf(request, "file") ?? "", source, trialMsOf(request));
+  const steps = await deploys.check(wordOf(request, "file") ?? "", source, optionsOf(request));
   return (async function* () {
     for await (const step of steps) yield shownTo(request, step);
   })();
@@ -75,6 +76,14 @@ function shownTo<T extends Surveyed>({ principal }: AdmittedRequest, answer: T):
   return { ...answer, ...(answer.impact && { impact: answer.impact.map(shown) }) };
 }
 
+function optionsOf(request: AdmittedRequest): DeployOptions {
+  const force = new URLSearchParams(request.query).has("force");
+  // No `auth` can lock out whoever has the cluster's secret.
+  const isChecked = !force && request.principal !== secretHolder;
+  const caller = isChecked ? credentialsOf(request.http) : undefined;
+  return { trialMs: trialMsOf(request), force, caller };
+}
+
 function trialMsOf(request: AdmittedRequest): number | undefined {
   const word = wordOf(request, "trialMs");
   if (word === undefined) return undefined;
@@ -90,7 +99,8 @@ export async function rollBack(node: LatticeNode, request: AdmittedRequest): Pro
     throw new LatticeError("invalid_argument", message);
   }
   const number = to === undefined ? undefined : Number(to);
-  return shownTo(request, await deploys.rollBack(orderOf(node, request), number));
+  const { caller } = optionsOf(request);
+  return shownTo(request, await deploys.rollBack(orderOf(node, request), number, caller));
 }
 
 /**

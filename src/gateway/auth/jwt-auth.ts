@@ -7,7 +7,7 @@ import type { JWTVerifyOptions, KeyObject } from "jose";
 import { invalid } from "../../definition/checks/options.ts";
 import { LatticeError } from "../../model/error.ts";
 import { grantsAdvice, type Grant, type Principal } from "../../model/principal.ts";
-import type { Authenticate } from "../../runtime/clients/access.ts";
+import type { Credentials } from "../../runtime/clients/access.ts";
 import { markAsAuth } from "../../model/auth-mark.ts";
 import { wallNow } from "../../platform/node/real-time.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
@@ -68,7 +68,9 @@ interface Verifier {
  * set cannot be fetched, clients get the retryable error `unavailable`.
  * @throws LatticeError `invalid_argument` if an option is invalid
  */
-export function jwtAuth(options: JwtOptions): Authenticate {
+export function jwtAuth(
+  options: JwtOptions,
+): (credentials: Credentials) => Promise<Principal | undefined> {
   const key = checkJwtKey(options.key);
   const rules = rulesOf(options, key);
   const lateS = options.clockTolerance ?? 0;

@@ -2,7 +2,7 @@
 import { markAsAuth } from "../../model/auth-mark.ts";
 import { LatticeError } from "../../model/error.ts";
 import { checkPrincipal, type Principal } from "../../model/principal.ts";
-import type { Authenticate } from "../../runtime/clients/access.ts";
+import type { Credentials } from "../../runtime/clients/access.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 
 /** A principal with the hash of its token, as `latticework token mint` prints them. */
@@ -16,7 +16,9 @@ export interface KnownToken extends Principal {
  * "ann", sha256: "…", grants }]) })`.
  * @throws LatticeError `invalid_argument` if a principal or a hash is malformed
  */
-export function tokenAuth(known: readonly KnownToken[]): Authenticate {
+export function tokenAuth(
+  known: readonly KnownToken[],
+): (credentials: Credentials) => Principal | undefined {
   const principals = new Map<string, Principal>();
   for (const { sha256: hash, ...principal } of known) {
     checkPrincipal(principal);

@@ -1,35 +1,24 @@
 /**
- * The route `/webhooks/{name}`, the only way to run users' code without a token. It reads the
- * request and runs it like a handler call on this node (`webhook-turn.ts`), so the usual deadline,
- * limits, metrics and tracing apply.
+ * The route `/webhooks/{name}`, which needs no token. It reads the whole request, and then runs the
+ * webhook like a handler (`../request-turn.ts`).
  */
-import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { quote } from "../../definition/checks/known-names.ts";
-import { webhookOf } from "../../definition/webhook.ts";
-import { plainMetadata } from "../../model/call-metadata.ts";
+import { webhookOf, type ReceivedWebhookRequest } from "../../definition/webhook.ts";
 import { LatticeError } from "../../model/error.ts";
 import { webhookPrefix } from "../../model/principal.ts";
 import { limits } from "../../model/limits.ts";
-import { readTraceparent } from "../../model/traceparent.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import { textOf } from "../../platform/text.ts";
+import { RefusalLog } from "../../runtime/links/refusal-log.ts";
 import type { HttpAnswer, HttpHeaders } from "../../transport/http.ts";
+import { runRequest, webhookOperation } from "../request-turn.ts";
 import { checkMethod, type RoutedRequest } from "../router.ts";
-import { senderHeader, webhookOperation, webhookTurn, type Delivery } from "./webhook-turn.ts";
-
-/**
- * The placeholder key under which webhooks run. The runtime needs a key for every handler run,
- * although a webhook stores nothing.
- */
-const key = "webhook";
+import { runWebhook, senderHeader } from "./run-webhook.ts";
 
 export class WebhookRoute {
   /** The total size of the bodies of all unanswered webhook requests. */
   #heldBytes = 0;
-
-  open(node: LatticeNode): void {
-    node.parts.hooks.operations.add(webhookOperation, webhookTurn(node));
-  }
+  #refusals: RefusalLog | undefined;
 
   async answer(node: LatticeNode, request: RoutedRequest): Promise<HttpAnswer> {
     const name = webhookNameIn(node, request.path);
@@ -43,12 +32,33 @@ export class WebhookRoute {
         this.#heldBytes += byteCount;
         ownBytes += byteCount;
       });
-      const target = http.originalTarget;
-      const headers = joinedHeaders(http.headers);
-      return answerOf(await submit(node, name, { method, target, headers, query, body }));
+      return await this.#run(node, name, {
+        method,
+        target: http.originalTarget,
+        headers: joinedHeaders(http.headers),
+        query: new URLSearchParams(query),
+        // The libraries of several providers refuse a plain Uint8Array.
+        body: Buffer.from(body),
+        text: textOf(body, { isLenient: true }),
+      });
     } finally {
       this.#heldBytes -= ownBytes;
     }
+  }
+
+  #run(node: LatticeNode, name: string, request: ReceivedWebhookRequest): Promise<HttpAnswer> {
+    const { clock, logger } = node.parts.foundation.platform;
+    const refusals = (this.#refusals ??= new RefusalLog(clock, logger));
+    return runRequest(node, {
+      functionName: name,
+      operation: webhookOperation,
+      principal: webhookPrefix + name,
+      traceparent: request.headers["traceparent"] ?? "",
+      body: request.body,
+      run: (definition, context) =>
+        runWebhook(webhookOf(definition)!, request, { node, context, refusals }),
+      bytesOf: ({ body }) => (body as Uint8Array | string).length,
+    });
   }
 }
 
@@ -71,35 +81,16 @@ function webhookNameIn(node: LatticeNode, path: readonly string[]): string {
  * Returns the method of a webhook request. `OPTIONS` is allowed only for the CloudEvents handshake.
  * @throws HttpProblem 405
  */
-function methodOf(request: RoutedRequest): Delivery["method"] {
+function methodOf(request: RoutedRequest): ReceivedWebhookRequest["method"] {
   const { method, headers } = request.http;
   if (method === "OPTIONS" && senderHeader in headers) return method;
   checkMethod(request, "GET", "POST");
   return method === "POST" ? "POST" : "GET";
 }
 
-function submit({ parts }: LatticeNode, name: string, delivery: Delivery): Promise<TurnOutcome> {
-  const traceparent = delivery.headers.find(([header]) => header === "traceparent")?.[1];
-  const trace = readTraceparent(traceparent ?? "") ?? "";
-  return new Promise((settle) => {
-    parts.turns.submitOwn({
-      address: parts.addresses.of(name, key),
-      operation: webhookOperation,
-      input: encodeValue({ ...delivery }),
-      metadata: { ...plainMetadata, principal: webhookPrefix + name, trace },
-      settle,
-    });
-  });
-}
-
-function answerOf(outcome: TurnOutcome): HttpAnswer {
-  if (outcome.type === "ok") return decodeValue(outcome.value) as unknown as HttpAnswer;
-  if (outcome.type === "failed") throw outcome.error;
-  throw new LatticeError("unavailable", "this node cannot run the webhook now: try again");
-}
-
-function joinedHeaders(headers: HttpHeaders): Delivery["headers"] {
-  return Object.entries(headers).map(([name, value = ""]) => [name, [value].flat().join(", ")]);
+function joinedHeaders(headers: HttpHeaders): ReceivedWebhookRequest["headers"] {
+  const all = Object.entries(headers);
+  return Object.fromEntries(all.map(([name, value = ""]) => [name, [value].flat().join(", ")]));
 }
 
 function tooManyBodies(): LatticeError {

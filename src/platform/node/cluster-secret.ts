@@ -13,6 +13,9 @@ const keyBytes = 32;
 const nonceBytes = 32;
 const noncePattern = /^[\w-]{43}$/;
 
+/** The HTTP header that carries nonces and proofs. */
+export const proofHeader = "lattice-proof";
+
 export type LinkRole = "dialling" | "accepting";
 
 /** The values that bind an authentication proof to one connection. Both ends know them. */
@@ -57,14 +60,31 @@ export class ClusterSecret {
    */
   isProven(role: LinkRole, facts: ProofFacts, proofs: readonly string[]): boolean {
     if (!noncePattern.test(facts.dialling) || !noncePattern.test(facts.accepting)) return false;
+    return this.#hasAny(proofs, (key) => digest(key, role, facts));
+  }
+
+  /** Like `prove`, but for an operator's order. No proof of an order is that of a link. */
+  proveOrder(order: string): readonly string[] {
+    return this.#keys.map((key) => orderDigest(key, order).toString("base64url"));
+  }
+
+  isOrderProven(order: string, proofs: readonly string[]): boolean {
+    return this.#hasAny(proofs, (key) => orderDigest(key, order));
+  }
+
+  #hasAny(proofs: readonly string[], digestBy: (key: Uint8Array) => Buffer): boolean {
     const given = proofs.map((proof) => Buffer.from(proof, "base64url"));
     return this.#keys.some((key) => {
-      const wanted = digest(key, role, facts);
+      const wanted = digestBy(key);
       return given.some(
         (proof) => proof.length === wanted.length && timingSafeEqual(proof, wanted),
       );
     });
   }
+}
+
+function orderDigest(key: Uint8Array, order: string): Buffer {
+  return createHmac(hash, key).update(`order ${order}`).digest();
 }
 
 function digest(key: Uint8Array, role: LinkRole, facts: ProofFacts): Buffer {

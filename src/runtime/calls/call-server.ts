@@ -145,9 +145,9 @@ export class CallServer {
    * @throws LatticeError `permission_denied`, `not_found`, `invalid_argument`
    */
   checkGrants(call: CallMessage, principal: Principal): void {
-    this.#checkGrant(call, principal);
+    this.checkGrant(call, principal);
     if (!call.piped) return;
-    for (const stage of stagesOf(call).stages) this.#checkGrant(stage, principal);
+    for (const stage of stagesOf(call).stages) this.checkGrant(stage, principal);
   }
 
   /** Checks that the principal may call an internal operation, by that operation's own rule. */
@@ -172,7 +172,8 @@ export class CallServer {
     return isInternalName(operation) ? this.#options.operations.get(operation) : undefined;
   }
 
-  #checkGrant(
+  /** Checks that the principal may call one operation. @throws LatticeError `permission_denied`, `not_found` */
+  checkGrant(
     { functionName, key, operation }: Pick<CallMessage, "functionName" | "key" | "operation">,
     principal: Principal,
   ): void {

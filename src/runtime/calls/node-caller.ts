@@ -11,6 +11,7 @@ import {
   type Handle,
   type HandleCall,
   type HandleCallee,
+  type HandleSource,
 } from "../../definition/calling/handle.ts";
 import { chainDeadlineMs } from "../../definition/calling/pipe.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
@@ -95,6 +96,11 @@ export class NodeCaller implements Calls {
    * @param behalf the principal and session for which the handle makes its calls
    */
   handle<F extends AnyFunction>(functionName: string, key: string, behalf = noBehalf): Handle<F> {
+    return createHandle<F>(this.sourceOf(functionName, key, behalf));
+  }
+
+  /** Returns what makes the calls and watches of a `handle`. */
+  sourceOf(functionName: string, key: string, behalf: Behalf): HandleSource {
     checkKey(key);
     const registered = this.#options.registry.find(functionName);
     const { tracer } = this.#options.platform;
@@ -105,13 +111,13 @@ export class NodeCaller implements Calls {
       const caller = { platform, aborts: this.#aborts, syncWatches: watches.syncWatches };
       return awaitWatches(caller, answer, made.options);
     };
-    return createHandle<F>({
+    return {
       functionName,
       key,
       operations: registered,
       call: tracer === undefined ? call : traced(tracer, call),
       watch: (watch) => this.#options.watches.watch({ ...watch, principal: behalf.principal }),
-    });
+    };
   }
 
   /** Makes a call; `done` is called once. */

@@ -262,7 +262,7 @@ export function checkStagesForClients(call: CallMessage, registry: Registry): vo
  * stages.
  * @throws LatticeError `invalid_argument`
  */
-export function stagesOf(call: CallMessage): {
+export function stagesOf(call: Pick<CallMessage, "input">): {
   readonly input: Value | undefined;
   readonly stages: readonly Stage[];
   readonly at: number;

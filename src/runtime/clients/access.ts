@@ -2,12 +2,14 @@
  * Authentication: turns a client's credentials into a principal, using the application's `auth`
  * function. Without that function, every client may do everything.
  */
+import type { AuthContext } from "../../definition/node-client.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { wellFormed } from "../../model/names.ts";
 import {
   checkPrincipal,
   grantsAdvice,
+  isGranted,
   permissions,
   type Principal,
 } from "../../model/principal.ts";
@@ -33,16 +35,25 @@ export interface Credentials {
  * refuses it too: the client receives the message of a `LatticeError` with the code
  * `unauthenticated`, and other errors are logged. After a network error, or a retryable
  * `LatticeError` such as `unavailable`, the client is asked to try again. For a principal
- * without `expiresAt`, the function is called again every minute.
+ * without `expiresAt`, the function is called again every minute. With `ctx` it can read the cluster,
+ * and if the cluster cannot answer, a client that it refuses is asked to try again too.
  */
 export type Authenticate = (
   credentials: Credentials,
+  ctx: AuthContext,
 ) => Principal | undefined | Promise<Principal | undefined>;
 
 /** An `auth` function as options take it: `null` means signed out, like `undefined`. */
 export type AuthOption = (
   credentials: Credentials,
+  ctx: AuthContext,
 ) => Principal | null | undefined | Promise<Principal | null | undefined>;
+
+/** An `auth` function that has been given its context. */
+export type BoundAuth = (credentials: Credentials) => ReturnType<AuthOption>;
+
+/** @param isCutOff whether every read of the cluster is to fail */
+export type BindAuth = (auth: AuthOption, isCutOff: boolean) => BoundAuth;
 
 /** The principal of every client when authentication is off. It has all permissions. */
 export const anybody: Principal = { id: "", grants: [{ may: permissions }] };
@@ -68,7 +79,13 @@ const nodeTokenPrefix = "latticework-peer.";
 export class AuthFailure extends LatticeError {}
 
 export class Access {
-  readonly #authenticate: Authenticate | undefined;
+  /** The functions that check open connections again. */
+  readonly rechecks = new Set<() => void>();
+  /** The `auth` that the node was started with. */
+  readonly #own: AuthOption | undefined;
+  readonly #bind: BindAuth;
+  /** The `auth` in force, or why nobody is admitted for now. */
+  #current: BoundAuth | string | undefined;
   readonly #platform: Pick<Platform, "clock" | "logger" | "timers">;
   readonly #outages: RefusalLog;
   /** The token that authenticates this node's own watches, here and on its peers. */
@@ -76,18 +93,56 @@ export class Access {
   readonly #peerTokens = new Map<NodeId, string>();
 
   constructor(
-    authenticate: Authenticate | undefined,
+    own: AuthOption | undefined,
     platform: Pick<Platform, "clock" | "ids" | "logger" | "timers">,
+    bind: BindAuth,
   ) {
     this.ownToken = `${nodeTokenPrefix}${platform.ids.unique()}${platform.ids.unique()}`;
-    this.#authenticate = authenticate;
+    this.#own = own;
+    this.#bind = bind;
+    this.#current = own && bind(own, false);
     this.#platform = platform;
     this.#outages = new RefusalLog(platform.clock, platform.logger);
   }
 
   /** Whether authentication is off, so that every client has all permissions. */
   get isOpen(): boolean {
-    return this.#authenticate === undefined;
+    return this.#own === undefined;
+  }
+
+  /**
+   * Puts the `auth` of a release in force, and has open connections checked again. A node that was started
+   * without `auth` stays open.
+   * @param auth defaults to the one that the node was started with
+   */
+  use(auth = this.#own): void {
+    if (this.isOpen) return;
+    this.#current = this.#bind(auth!, false);
+    for (const recheck of this.rechecks) recheck();
+  }
+
+  /** Asks all clients to try again, until `use` is called. */
+  withhold(why: string): void {
+    if (!this.isOpen) this.#current = why;
+  }
+
+  /**
+   * Returns why an `auth` would not let a client deploy while every read of the cluster fails, or "" if it would.
+   * @param auth defaults to the one that the node was started with
+   */
+  async lockoutOf(credentials: Credentials, auth = this.#own): Promise<string> {
+    if (this.isOpen) return "";
+    try {
+      const principal = await this.#principalBy(this.#bind(auth!, true), credentials);
+      return isGranted(principal, "deploy")
+        ? ""
+        : `it does not give ${principal.id} the grant deploy`;
+    } catch (error) {
+      if (isPassing(error)) return "it cannot check your credentials without the cluster, or now";
+      const isRefusal = error instanceof LatticeError && error.code === "unauthenticated";
+      if (!isRefusal) this.#platform.logger.error("the function `auth` failed", { error });
+      return isRefusal ? "it refuses your credentials" : "it throws, and the node's log says why";
+    }
   }
 
   /** Accepts a linked node's token as credentials from now on. */
@@ -107,15 +162,13 @@ export class Access {
    */
   async admit(credentials: Credentials): Promise<Principal> {
     if (this.#isOfNode(credentials.token)) return ofNodes;
-    if (this.#authenticate === undefined) return anybody;
+    const auth = this.#current;
+    if (auth === undefined) return anybody;
     checkNotOfNode(credentials);
+    if (typeof auth === "string") throw new LatticeError("unavailable", auth);
     try {
-      const principal = await this.#ask(this.#authenticate, credentials);
-      if (principal === undefined || principal === null) throw refusal(credentials);
-      if (principal !== ofTests) checkAdmitted(principal);
-      if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow())
-        return withWellFormedId(principal);
-      throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
+      const principal = await this.#principalBy(auth, credentials);
+      if (auth === this.#current) return principal;
     } catch (error) {
       if (error instanceof LatticeError && error.code === "unauthenticated") throw error;
       if (isPassing(error)) throw this.#tryAgain(error);
@@ -125,6 +178,17 @@ export class Access {
         "authentication failed: the node's `auth` function failed, and its log says why",
       );
     }
+    // A deploy has replaced `auth` meanwhile, too early to have this client checked again.
+    return this.admit(credentials);
+  }
+
+  async #principalBy(auth: BoundAuth, credentials: Credentials): Promise<Principal> {
+    const principal = await this.#ask(auth, credentials);
+    if (principal === undefined || principal === null) throw refusal(credentials);
+    if (principal !== ofTests) checkAdmitted(principal);
+    if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow())
+      return withWellFormedId(principal);
+    throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
   }
 
   #tryAgain(error: unknown): LatticeError {
@@ -137,7 +201,7 @@ export class Access {
     return new LatticeError("unavailable", "your credentials cannot be checked now: try again");
   }
 
-  #ask(authenticate: AuthOption, credentials: Credentials): ReturnType<AuthOption> {
+  #ask(authenticate: BoundAuth, credentials: Credentials): ReturnType<AuthOption> {
     const answer = Promise.resolve(authenticate(credentials));
     return new Promise((resolve, reject) => {
       let timer: Timer | undefined;
@@ -173,7 +237,7 @@ const causesMax = 4;
  * other errors refuse the client for good, because throwing is how authentication libraries report
  * an invalid token.
  */
-function isPassing(error: unknown, depth = 0): boolean {
+export function isPassing(error: unknown, depth = 0): boolean {
   if (error instanceof LatticeError) return error.retryable || error.code === "deadline_exceeded";
   if (typeof error !== "object" || error === null || depth > causesMax) return false;
   const { code, name, cause } = error as { code?: unknown; name?: unknown; cause?: unknown };

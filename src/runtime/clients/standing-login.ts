@@ -1,5 +1,5 @@
 /**
- * Checks a login again for as long as its connection lasts, unless it has an expiry. Otherwise a
+ * Checks a login again after each deploy, and every minute unless it has an expiry. Otherwise a
  * revoked session would keep its access. WebSockets, event streams and editors all use this.
  */
 import { LatticeError } from "../../model/error.ts";
@@ -40,20 +40,31 @@ export class StandingLogin {
   #hasThrown = false;
   #timer: Timer | undefined;
   #isOver = false;
+  /** Numbers the checks, so that a later one overrules one that is under way. */
+  #checkCount = 0;
+  /** Whether `auth` has not answered for the credentials since the last deploy. */
+  #isUnchecked = false;
 
   constructor(options: StandingLoginOptions) {
     const { principal } = options;
     this.#options = options;
     this.#principal = principal;
-    if (principal.expiresAt !== undefined || isBuiltIn(principal)) return;
+    if (isBuiltIn(principal)) return;
     this.#principal = snapshotOf(principal);
-    void this.#recognize(secondTriesMax);
+    options.access.rechecks.add(this.#recheck);
+    if (principal.expiresAt === undefined) void this.#recognize(secondTriesMax);
   }
+
+  readonly #recheck = (): void => {
+    this.#timer?.cancel();
+    this.#isUnchecked = true;
+    void this.#check();
+  };
 
   /** Only right after the login can a guest be told from a user, whom `auth` may treat as a guest after a sign-out. */
   async #recognize(triesLeft: number): Promise<void> {
     const again = await this.#ask();
-    if (this.#isOver) return;
+    if (again === undefined) return;
     if (again instanceof LatticeError && triesLeft > 1 && !isRefusal(again)) {
       this.#timer = this.#options.timers.after(
         secondTryMs,
@@ -68,20 +79,25 @@ export class StandingLogin {
   stop(): void {
     this.#isOver = true;
     this.#timer?.cancel();
+    this.#options.access.rechecks.delete(this.#recheck);
   }
 
   #checkLater(): void {
-    if (this.#isOver) return;
-    this.#timer = this.#options.timers.after(checkEveryMs, () => void this.#check());
+    const { timers, principal } = this.#options;
+    if (this.#isOver || (principal.expiresAt !== undefined && !this.#isUnchecked)) return;
+    const afterMs = this.#isUnchecked ? secondTryMs : checkEveryMs;
+    this.#timer = timers.after(afterMs, () => void this.#check());
   }
 
   async #check(): Promise<void> {
     const answer = await this.#ask();
-    if (this.#isOver) return;
+    if (answer === undefined) return;
+    this.#isUnchecked &&= answer instanceof LatticeError;
     const error = answer instanceof LatticeError ? this.#finalOf(answer) : this.#take(answer);
     this.#hasThrown = answer instanceof AuthFailure;
-    if (error === undefined) this.#checkLater();
-    else this.#options.ended(error);
+    if (error === undefined) return this.#checkLater();
+    this.stop();
+    this.#options.ended(error);
   }
 
   /**
@@ -107,9 +123,12 @@ export class StandingLogin {
     return undefined;
   }
 
-  #ask(): Promise<Principal | LatticeError> {
+  /** Resolves with `undefined` if the answer no longer counts. */
+  async #ask(): Promise<Principal | LatticeError | undefined> {
     const { access, credentials } = this.#options;
-    return access.admit(credentials).catch((error: unknown) => error as LatticeError);
+    const number = ++this.#checkCount;
+    const answer = await access.admit(credentials).catch((error: unknown) => error as LatticeError);
+    return this.#isOver || number !== this.#checkCount ? undefined : answer;
   }
 }
 

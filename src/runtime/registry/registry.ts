@@ -5,7 +5,7 @@
  */
 import { connectorKindOf } from "../../definition/connector.ts";
 import type { Connections } from "../../definition/define-function.ts";
-import { callbacksOf, checkFunctionSet, codeOf } from "../../definition/function-set.ts";
+import { callbacksOf, checkFunctionSet, codeOf, routesIn } from "../../definition/function-set.ts";
 import type { OwnAcks, WhenSplit } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -41,6 +41,8 @@ export class Registry {
   readonly userCode = new UserCode();
   /** Whether the node has yet to load the deployed code, which may differ from these functions. */
   isProvisional = false;
+  /** The name of the function that `defineRoutes` has made, if there is one. */
+  routesName: string | undefined;
   #functions: ReadonlyMap<string, RegisteredFunction>;
   /**
    * The names of all operations that any function hides from clients. For most calls, one lookup in
@@ -68,7 +70,8 @@ export class Registry {
     this.#showsStates = showsStates;
     this.#functions = registerAll(functions, this.userCode);
     this.#hidden = this.#hiddenNames();
-    this.#learnNames(functions);
+    this.routesName = routesIn(functions)[0];
+    this.learnNames(functions);
   }
 
   /**
@@ -96,7 +99,8 @@ export class Registry {
     }
     this.#functions = next;
     this.#hidden = this.#hiddenNames();
-    this.#learnNames(functions);
+    this.routesName = routesIn(functions)[0];
+    this.learnNames(functions);
   }
 
   /** How often this process has gone back to a lower `version` of a function. */
@@ -330,7 +334,8 @@ export class Registry {
     return new Set(lists.flat().flatMap(({ internal }) => internal));
   }
 
-  #learnNames(functions: Functions): void {
+  /** Lets `nameOf` resolve these definitions, even if they never run here. */
+  learnNames(functions: Functions): void {
     for (const [name, definition] of Object.entries(functions)) this.#names.set(definition, name);
   }
 }

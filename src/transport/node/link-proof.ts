@@ -13,14 +13,17 @@
 import type { IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
 import type { ClientOptions } from "ws";
-import type { ClusterSecret, ProofFacts } from "../../platform/node/cluster-secret.ts";
+import {
+  proofHeader,
+  type ClusterSecret,
+  type ProofFacts,
+} from "../../platform/node/cluster-secret.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { otherSecretText, secretMissingText } from "../../wire/link-secret-texts.ts";
 import type { ConnectionHandlers } from "../transport.ts";
 import { nodeTlsOptions } from "./port.ts";
 import type { WebSocketConnection } from "./websocket-connection.ts";
 
-export const proofHeader = "lattice-proof";
 /** The label for exporting a TLS channel binding (RFC 9266). */
 const channelLabel = "EXPORTER-Channel-Binding";
 const channelBytes = 32;

@@ -8,11 +8,11 @@
  *   with `insecure`   clients of other machines too, with and without TLS
  *
  * A web page may come from this machine, from an allowed origin, or from the host that it calls
- * (`../origins.ts`).
+ * (`../origins.ts`). With `auth`, the application's routes take requests from every page.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
-import type { ClusterSecret } from "../../platform/node/cluster-secret.ts";
+import { proofHeader, type ClusterSecret } from "../../platform/node/cluster-secret.ts";
 import {
   isLoopbackAddress,
   isLoopbackHost,
@@ -21,7 +21,6 @@ import {
 } from "../loopback.ts";
 import { foreignPageText, isOwnPage, isTrustedPage, type AllowedOrigins } from "../origins.ts";
 import type { Certificate } from "./certificate.ts";
-import { proofHeader } from "./link-proof.ts";
 
 export interface PortPolicy {
   readonly secret?: ClusterSecret | undefined;
@@ -80,6 +79,8 @@ interface Place {
    * secret.
    */
   readonly isLink: boolean;
+  /** Whether the request is for the application's routes, which have their own rules for web pages. */
+  readonly isOfRoutes?: boolean;
 }
 
 /**
@@ -91,7 +92,10 @@ export function refusalOf(
   place: Place,
   policy: PortPolicy,
 ): Refusal | undefined {
-  const refusal = senderRefusal(request, place, policy) ?? pageRefusal(request, policy);
+  const takesAllPages = place.isOfRoutes === true && policy.servesClients === true;
+  const refusal =
+    senderRefusal(request, place, policy) ??
+    (takesAllPages ? undefined : pageRefusal(request, policy));
   if (refusal !== undefined) policy.onRefused?.(request.headers, refusal.text);
   return refusal;
 }

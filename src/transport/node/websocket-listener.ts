@@ -12,6 +12,7 @@ import type { Timers } from "../../platform/platform.ts";
 import { checkHost, checkPort, hostDefault } from "../binding.ts";
 import type { Listener } from "../transport.ts";
 import { listenFailure } from "./failure.ts";
+import { allowSlowUploads, answerWithRoutes, type PortRoutes } from "./fetch-exchange.ts";
 import type { InheritedSocket } from "./inherited-socket.ts";
 import { isEncrypted, isRelayed, refusalOf, type PortPolicy } from "./port-policy.ts";
 import { openPort } from "./port.ts";
@@ -54,6 +55,7 @@ export interface PortOptions {
    */
   readonly inherited?: InheritedSocket | undefined;
   readonly visits?: Visits | undefined;
+  readonly routes?: PortRoutes | undefined;
 }
 
 /**
@@ -68,7 +70,7 @@ export async function listenHttp(
   acceptLink: LinkHandler,
   hangUpTimers: Timers | undefined,
 ): Promise<WebSocketListener> {
-  const { host = hostDefault, port, inherited, visits } = options;
+  const { host = hostDefault, port, inherited, visits, routes } = options;
   const hasTls = isEncrypted(host, policy);
   if (!hasTls && policy.insecure !== true) checkHost(host);
   checkPort(port);
@@ -79,10 +81,13 @@ export async function listenHttp(
     policy.certificate,
   );
   for (const speaker of speakers) {
+    if (routes !== undefined) allowSlowUploads(speaker);
     speaker.on("request", (request, response) => {
       request.url = plainTarget(request.url ?? "");
-      const refused = refusalOf(request, { host, isLink: false }, policy);
+      const isOfRoutes = routes?.takes(request.url) === true;
+      const refused = refusalOf(request, { host, isLink: false, isOfRoutes }, policy);
       if (refused !== undefined) answer(response, parseInt(refused.status), refused.text);
+      else if (isOfRoutes) void answerWithRoutes(routes, request, response);
       else if (!requestHandlers.some((take) => take(request, response)))
         answer(response, 404, emptyText);
     });

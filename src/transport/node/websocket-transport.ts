@@ -28,12 +28,13 @@ import type {
 } from "../transport.ts";
 import { abnormalCode, tooLargeCode } from "../close-code.ts";
 import { isLinkLocal } from "../../model/link-local.ts";
+import { proofHeader } from "../../platform/node/cluster-secret.ts";
 import { parseAddress } from "../address.ts";
 import { linkRules } from "../../wire/link-rules.ts";
 import { ConnectionSet } from "./connection-set.ts";
 import { ending } from "./failure.ts";
 import { attachGuarded } from "./first-frame.ts";
-import { AcceptingProof, DiallingProof, proofHeader } from "./link-proof.ts";
+import { AcceptingProof, DiallingProof } from "./link-proof.ts";
 import { addressesBehind, lookupReachable } from "./name-lookup.ts";
 import { encryptsLinks, type PortPolicy } from "./port-policy.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";

@@ -16,6 +16,6 @@ export function codeWorld(
     close: () => undefined,
     residentBytes: () => 0,
     probation: { begin: () => undefined, faultOf: () => undefined },
-    load: (_, source) => Promise.resolve(functionsOf(source)),
+    load: (_, source) => Promise.resolve({ functions: functionsOf(source) }),
   };
 }

@@ -48,7 +48,7 @@ function newStage(seed = 1) {
       load: (_, source) =>
         broken.has(host)
           ? Promise.reject(new Error("no database"))
-          : Promise.resolve(functionsOf(new TextDecoder().decode(source).trim())),
+          : Promise.resolve({ functions: functionsOf(new TextDecoder().decode(source).trim()) }),
     };
     return host === "plain" ? {} : { deploy: world };
   };

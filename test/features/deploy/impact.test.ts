@@ -51,7 +51,7 @@ async function start() {
   await fill();
   const order = () => ({ id: String(cluster.time.now), by: "ann" });
   async function survey(functions: Functions, onStep?: () => unknown): Promise<readonly Impact[]> {
-    for await (const step of await deploys.check("new.ts", sourceOf(functions), 0)) {
+    for await (const step of await deploys.check("new.ts", sourceOf(functions), { trialMs: 0 })) {
       if (step.impact !== undefined) return step.impact;
       await onStep?.();
     }

@@ -13,7 +13,8 @@ function stage(principal: unknown) {
     void logged.push(error instanceof Error ? error.message : message);
   const { clock, ids, timers } = new VirtualTime({ seed: 1 }).node("a");
   const logger = { ...silentLogger, warn: log, error: log };
-  const access = new Access(() => principal as Principal, { clock, ids, timers, logger });
+  const auth = () => principal as Principal;
+  const access = new Access(auth, { clock, ids, timers, logger }, () => auth);
   return { logged, admit: () => access.admit({ token: "t", headers: {}, remoteAddress: "" }) };
 }
 

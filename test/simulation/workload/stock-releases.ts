@@ -39,7 +39,8 @@ export class StockReleases {
       own: this.#own,
       sha256,
       remembered: undefined,
-      load: (_, source) => Promise.resolve({ ...this.#own, ...stockFunctions(editionIn(source)) }),
+      load: (_, source) =>
+        Promise.resolve({ functions: { ...this.#own, ...stockFunctions(editionIn(source)) } }),
       // A node calls this right before it switches.
       remember: ({ source }: Running) => {
         this.#editions.set(life, editionIn(source));
