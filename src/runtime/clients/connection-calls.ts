@@ -60,6 +60,8 @@ export class ConnectionCalls implements Origin {
   #underWay = new TransientMap<number, CallUnderWay>();
   /** The principal whose grants apply to the calls on a client's connection. */
   principal: Principal = anybody;
+  /** The id of the call that was last begun, or −1 once that has ended. A call may end while it is being begun. */
+  #lastBegunId = -1;
   #held: HeldCall[] = [];
   #isHolding = false;
   /** The bytes of answers sent since the connection's buffer was last checked. */
@@ -139,11 +141,12 @@ export class ConnectionCalls implements Origin {
       this.#held.push({ call, arrivedAt });
       return;
     }
+    this.#lastBegunId = call.id;
     const underWay =
       this.node === ""
         ? this.#serveClient(call, arrivedAt)
         : this.#services.calls.serve(call, this, undefined, arrivedAt);
-    if (underWay !== undefined) this.#underWay.set(call.id, underWay);
+    if (underWay !== undefined && this.#lastBegunId !== -1) this.#underWay.set(call.id, underWay);
   }
 
   /** Validates and authorizes a client's call, then serves it. */
@@ -227,6 +230,7 @@ export class ConnectionCalls implements Origin {
   }
 
   done(id: number): void {
+    if (id === this.#lastBegunId) this.#lastBegunId = -1;
     // Most calls finish synchronously and never enter the map.
     if (this.#underWay.size > 0) this.#underWay.delete(id);
   }
