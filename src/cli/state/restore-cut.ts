@@ -78,7 +78,7 @@ class Passes {
     const { history } = this.#plan;
     const { withCode, terminal, cluster } = this.#restoring;
     if (history === undefined || !withCode || this.isStopped) return;
-    await this.#writeOne("fill", history);
+    await this.#writeOne("reserve", history);
     terminal.comment(
       "The backup also brings back its deployed code, with the auth that it exports: tokens that you have removed since work again.",
     );

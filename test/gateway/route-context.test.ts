@@ -1,0 +1,190 @@
+/** What the `ctx` of a route and that of `auth` may do, in a test cluster. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  crdt,
+  defineFunction,
+  defineRoutes,
+  event,
+  internal,
+  pipe,
+  type LatticeError,
+  type RouteContext,
+} from "../../src/entry/main.ts";
+import type { Authenticate, Principal } from "../../src/entry/node.ts";
+import { createTestCluster } from "../../src/entry/testing.ts";
+import { collect } from "../support/collect.ts";
+import { userNamed } from "../support/user.ts";
+
+const note = defineFunction({
+  state: { text: crdt.register("") },
+  index: { length: (state) => state.text.value.length },
+  events: { written: event<string>() },
+  handlers: {
+    async write(ctx, text: string) {
+      ctx.state.text.set(text);
+      if (text !== "") await ctx.claim("text", text);
+      return text;
+    },
+    erase: internal((ctx) => ctx.delete()),
+  },
+  queries: {
+    read: (ctx) => `${ctx.state.text.value} for ${ctx.caller.principal}`,
+    text: internal((ctx) => ctx.state.text.value),
+  },
+});
+const ann: Principal = {
+  id: "ann",
+  grants: [{ may: ["call", "query", "watch", "list"], keys: "ann/" }],
+};
+
+/** A token is the key of a note that holds its user's name. */
+const byNote: Authenticate = async ({ token = "nobody" }, ctx) => {
+  const id = await ctx.get(note, token).text();
+  return id === "" ? undefined : userNamed(id);
+};
+
+async function open(auth: Authenticate = byNote) {
+  let route: (ctx: RouteContext, request: Request) => unknown;
+  const api = defineRoutes(async (request, ctx) => {
+    try {
+      const result = await route(ctx, request);
+      return result instanceof Response ? result : Response.json(result ?? null);
+    } catch (error) {
+      return Response.json((error as LatticeError).code);
+    }
+  });
+  const cluster = await createTestCluster({ functions: { note, api }, auth });
+  for (const [key, text] of [
+    ["ann/1", "one"],
+    ["bob/1", "other"],
+    ["t1", "ann"],
+  ] as const)
+    await cluster.client.get("note", key).write(text);
+  const fetch = (code: typeof route, token = "t1") => {
+    route = code;
+    const headers = { authorization: `Bearer ${token}` };
+    return cluster.nodes[0]!.fetch(new Request("http://localhost/", { headers }));
+  };
+  const run = async (...given: Parameters<typeof fetch>) => (await fetch(...given)).json();
+  return { cluster, fetch, run };
+}
+
+const first = async <T>(values: AsyncIterable<T>) => (await collect(values, 1))[0];
+
+test("a route calls, searches and watches without grants", async () => {
+  const { run } = await open();
+  const answers = await run(async ({ get, keys, find, total, queryMany, holderOf }) => [
+    await get(note, "bob/1").text(),
+    await collect(keys(note, { prefix: "ann/" })),
+    (await find(note, { length: 5 }).page({ query: "text" })).items,
+    (await total(note)).count,
+    await queryMany(note, ["t1"], "text"),
+    await holderOf(note, "text", "one"),
+    await first(get(note, "bob/1").watch()),
+  ]);
+  const items = [{ key: "bob/1", result: "other" }];
+  assert.deepEqual(answers, ["other", ["ann/1"], items, 3, ["ann"], "ann/1", { text: "other" }]);
+});
+
+test("as a user, a route may do only what that user's client may", async () => {
+  const { run } = await open();
+  const tried = (
+    code: (user: ReturnType<RouteContext["as"]>, ctx: RouteContext) => unknown,
+    user = ann,
+  ) => run((ctx) => code(ctx.as(user), ctx));
+  const own = { prefix: "ann/" };
+  assert.equal(await tried(({ get }) => get(note, "ann/1").read()), "one for ann");
+  assert.equal(await tried(({ get }) => first(get(note, "ann/1").watch("read"))), "one for ann");
+  assert.deepEqual(await tried(({ queryMany }) => queryMany(note, ["ann/1"], "read")), [
+    "one for ann",
+  ]);
+  assert.deepEqual(
+    await tried(({ find }) => first(find(note, {}, own).page({ query: "read" }).watch())),
+    {
+      items: [{ key: "ann/1", result: "one for ann" }],
+    },
+  );
+  const lister: Principal = { id: "lister", grants: [{ may: "list" }] };
+  const denied = [
+    await tried(({ get }) => get(note, "bob/1").write("x")),
+    await tried(({ get }) => get(note, "bob/1").read()),
+    await tried(({ get }) => first(get(note, "bob/1").watch("read"))),
+    await tried(({ get }) => first(get(note, "ann/1").watch())),
+    await tried(({ get }) => first(get(note, "ann/1").events())),
+    await tried(({ get }) => first(get(note, "ann/1").broadcasts())),
+    await tried(({ get }) => pipe(get(note, "ann/1").write, get(note, "bob/1").write)("x")),
+    await tried(({ keys }) => collect(keys(note))),
+    await tried(({ total }) => total(note)),
+    await tried(({ total }) => first(total(note).watch())),
+    await tried(({ holderOf }) => holderOf(note, "text", "other")),
+    await tried(({ queryMany }) => queryMany(note, ["bob/1"], "read")),
+    await tried(({ find }) => find(note, {}).page({ query: "read" }), lister),
+    await tried(({ find }) => first(find(note, {}).page({ query: "read" }).watch()), lister),
+  ];
+  assert.deepEqual(
+    denied,
+    denied.map(() => "permission_denied"),
+  );
+  const hidden = [
+    await tried((user) => (user as RouteContext).get(note, "ann/1").erase()),
+    await tried((user) => (user as RouteContext).queryMany(note, ["ann/1"], "text")),
+    await tried((user) => first((user as RouteContext).get(note, "ann/1").watch("text" as "read"))),
+    await tried((user, ctx) =>
+      pipe(user.get(note, "ann/1").write, ctx.get(note, "ann/1").erase as never)("x"),
+    ),
+  ];
+  assert.deepEqual(
+    hidden,
+    hidden.map(() => "not_found"),
+  );
+  const expired = { ...ann, expiresAt: 1 };
+  assert.equal(await tried(({ get }) => get(note, "ann/1").read(), expired), "unauthenticated");
+  assert.equal(await run((ctx) => ctx.as(undefined as never)), "invalid_argument");
+});
+
+test("a user's watch in a route ends with the login", async () => {
+  const { cluster, fetch } = await open();
+  const response = await fetch(async (ctx, request) => {
+    const user = ctx.as((await ctx.authenticate(request))!);
+    return new Response(
+      ReadableStream.from(user.get(note, "ann/1").watch("read")).pipeThrough(
+        new TextEncoderStream(),
+      ),
+    );
+  });
+  const reader = response.body!.getReader();
+  assert.equal(Buffer.from((await reader.read()).value).toString(), "one for ann");
+  await cluster.client.get("note", "t1").write("");
+  await cluster.time.sleep(61_000);
+  await assert.rejects(reader.read(), { code: "unauthenticated" });
+});
+
+test("auth reads the cluster, but changes and watches nothing", async () => {
+  const { cluster, run } = await open();
+  const who = async (ctx: RouteContext, request: Request) => (await ctx.authenticate(request))?.id;
+  assert.deepEqual([await run(who), await run(who, "t2")], ["ann", null]);
+  const client = await cluster.connect({ auth: "t1" });
+  assert.equal(await client.get("note", "ann/1").read(), "one for ann");
+  const tries = [
+    (ctx: RouteContext) => ctx.get(note, "t1").write("x"),
+    (ctx: RouteContext) => ctx.get(note, "t1").watch(),
+  ];
+  for (const misuse of tries) {
+    const other = await open(async (_, ctx) => (await misuse(ctx as RouteContext), ann));
+    assert.equal(await other.run(who), null);
+    assert.equal(await other.run((ctx) => ctx.get(note, "t1").text()), "ann");
+  }
+});
+
+test("a client is asked to retry if the cluster cannot answer auth, even if auth hides the error", async () => {
+  const hiding: Authenticate = (login, ctx) => {
+    const owner = ctx.get(note, login.token!).with({ timeoutMs: 200 }).text();
+    return owner.then(userNamed, () => undefined);
+  };
+  const { cluster, run } = await open(hiding);
+  const [own, ...others] = cluster.nodes.map(({ id }) => id);
+  cluster.network.split([own!], others);
+  await cluster.time.sleep(10_000);
+  assert.equal(await run((ctx, request) => ctx.authenticate(request)), "unavailable");
+});

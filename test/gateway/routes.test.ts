@@ -1,0 +1,267 @@
+/** An application's routes on the port of a real node. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer, request as httpRequest, type IncomingMessage } from "node:http";
+import { test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { Hono } from "hono";
+import { bodyLimit } from "hono/body-limit";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import {
+  crdt,
+  defineFunction,
+  defineRoutes,
+  defineWebhook,
+  internal,
+  LatticeError,
+  type RouteContext,
+  type RouteHandler,
+} from "../../src/entry/main.ts";
+import { startNode, type Logger, type NodeOptions } from "../../src/entry/node.ts";
+import { userNamed } from "../support/user.ts";
+import { listen } from "./support/listen.ts";
+
+const counter = defineFunction({
+  state: { count: crdt.counter() },
+  handlers: {
+    add: internal((ctx) => (ctx.state.count.add(1), ctx.state.count.value)),
+    traceId: internal((ctx) => ctx.trace.traceId),
+  },
+  queries: { count: (ctx) => ctx.state.count.value },
+});
+const hook = defineWebhook({ verify: () => true, calls: [], handle: () => new Response("hook") });
+const foreign = { origin: "https://elsewhere.example" };
+
+async function serve(
+  handler: RouteHandler,
+  {
+    deadlineMs,
+    ...options
+  }: Pick<NodeOptions<never>, "auth" | "allowedOrigins"> & { deadlineMs?: number } = {},
+) {
+  const errors: string[] = [];
+  const quiet = (): void => undefined;
+  const error = (message: string, fields?: object) =>
+    void errors.push(`${message} ${String(Reflect.get(fields ?? {}, "error"))}`);
+  const logger: Logger = {
+    level: "warn",
+    debug: quiet,
+    info: quiet,
+    warn: error,
+    error,
+    child: () => logger,
+  };
+  const node = await startNode({
+    functions: { counter, hook, api: defineRoutes(handler, { deadlineMs }) },
+    listen: { port: 0 },
+    partitions: 4,
+    logger,
+    ...options,
+  });
+  const url = node.address.replace("ws", "http");
+  const ask = (path: string, init?: RequestInit) => fetch(url + path, init);
+  const text = async (path: string, init?: RequestInit) => (await ask(path, init)).text();
+  return { node, url, ask, text, errors, [Symbol.asyncDispose]: () => node.leave() };
+}
+
+test("Hono answers every request that is not the node's own, and calls internal handlers", async () => {
+  const app = new Hono<{ Bindings: RouteContext }>();
+  app.post("/v2/keys.use", bodyLimit({ maxSize: 99 }), async (c) => {
+    const { key } = await c.req.json<{ key: string }>();
+    return c.json(await c.env.get(counter, key).add());
+  });
+  app.all("*", (c) => c.text(`mine ${c.req.method} ${c.req.path}`));
+  const { Request: before } = globalThis;
+  await using site = await serve(app.fetch);
+  const body = ReadableStream.from([Buffer.from('{"key":'), Buffer.from('"a"}')]);
+  assert.equal(await site.text("/v2/keys.use", { method: "POST", body, duplex: "half" }), "1");
+  assert.equal(await site.text("/fn/counter/a/count"), "1");
+  assert.equal(await site.text("/webhooks/hook"), "hook");
+  assert.equal(await site.text("/healthz/live"), "yes\n");
+  for (const path of [
+    "/",
+    "/fnord",
+    "/webhooks",
+    "/webhooks/other",
+    "/v1/admin/status",
+    "/x/fn/counter/a/count",
+  ]) {
+    assert.equal(await site.text(path, { method: "PATCH" }), `mine PATCH ${path}`);
+    const passed = await site.node.fetch(new Request(`http://localhost${path}`));
+    assert.equal(await passed.text(), `mine GET ${path}`);
+  }
+  assert.doesNotMatch(await site.text("/openapi.json"), /"api"/);
+  assert.equal(site.node.stats().functions.find(({ name }) => name === "api")!.calls, 13);
+  assert.equal(globalThis.Request, before);
+});
+
+test("attach serves no routes", async () => {
+  await using site = await serve(() => new Response("mine"));
+  const server = createServer((_, response) => response.end("host"));
+  site.node.attach(server);
+  using host = await listen(server);
+  assert.equal((await fetch(`${host.url}/lattice/x`)).status, 404);
+  assert.equal(await (await fetch(`${host.url}/x`)).text(), "host");
+});
+
+test("there is at most one definition of routes", async () => {
+  const [a, b] = [defineRoutes(() => new Response()), defineRoutes(() => new Response())];
+  await assert.rejects(startNode({ functions: { a, b } }), /'a' and 'b' are both routes/);
+  assert.throws(() => defineRoutes(new Hono() as never), /such as app.fetch/);
+});
+
+test("an error is logged, and its sender learns only whether to retry", async () => {
+  const ways: Record<string, () => unknown> = {
+    "/bug": () => Promise.reject(new Error("secret bug")),
+    "/refusal": () => Promise.reject(new LatticeError("not_found", "secret refusal")),
+    "/outage": () => Promise.reject(new LatticeError("unavailable", "secret outage")),
+    "/nothing": () => undefined,
+    "/slow": () => new Promise(() => undefined),
+  };
+  const route = (request: Request) => ways[new URL(request.url).pathname]!() as Response;
+  await using site = await serve(route, { deadlineMs: 500 });
+  const answers = [];
+  for (const path of Object.keys(ways)) {
+    const response = await site.ask(path);
+    answers.push([response.status, response.headers.get("retry-after"), await response.text()]);
+  }
+  assert.deepEqual(answers, [
+    [500, null, "Internal Server Error\n"],
+    [500, null, "Internal Server Error\n"],
+    [503, "1", "Service Unavailable\n"],
+    [500, null, "Internal Server Error\n"],
+    [504, null, "Gateway Timeout\n"],
+  ]);
+  for (const cause of ["secret bug", "secret outage", "return a Response"])
+    assert.ok(
+      site.errors.some((line) => line.includes(cause)),
+      `${cause} in ${String(site.errors)}`,
+    );
+});
+
+test("with auth, routes get every origin, and authenticate ignores the cookies of a foreign one", async () => {
+  const who: RouteHandler = async (request, { authenticate }) =>
+    new Response(`${request.method} ${(await authenticate(request))?.id}`);
+  await using open = await serve(who);
+  assert.equal((await open.ask("/", { headers: foreign })).status, 403);
+  await using site = await serve(who, {
+    allowedOrigins: ["https://app.example"],
+    auth: ({ token, headers }) => {
+      const id = token ?? headers["cookie"];
+      return id === undefined ? undefined : userNamed(String(id));
+    },
+  });
+  const as = (headers: Record<string, string>) =>
+    site.text("/", { headers: { cookie: "ann", ...headers } });
+  assert.equal(await as({}), "GET ann");
+  assert.equal(await as({ origin: "https://app.example" }), "GET ann");
+  assert.equal(await as(foreign), "GET undefined");
+  assert.equal(await as({ ...foreign, authorization: "Bearer bob" }), "GET bob");
+  for (const origin of [foreign.origin, "https://app.example"]) {
+    const headers = { origin, "access-control-request-method": "PUT" };
+    const preflight = await site.ask("/", { method: "OPTIONS", headers });
+    assert.equal(await preflight.text(), "OPTIONS undefined");
+    assert.equal(preflight.headers.get("access-control-allow-origin"), null);
+  }
+  assert.equal((await site.ask("/fn/counter/a/count", { headers: foreign })).status, 403);
+});
+
+test("without auth, routes serve only this machine", async () => {
+  await using site = await serve(() => new Response("mine"));
+  const sent = httpRequest(site.url, { headers: { host: "public.example" } }).end();
+  const [response] = (await once(sent, "response")) as [IncomingMessage];
+  assert.equal(response.resume().statusCode, 403);
+});
+
+test("bodies stream in both directions, also after the deadline", async () => {
+  await using site = await serve((request) => new Response(request.body), { deadlineMs: 200 });
+  const sent = httpRequest(site.url, { method: "POST" });
+  sent.write("one");
+  const [response] = (await once(sent, "response")) as [IncomingMessage];
+  assert.equal(String(await once(response, "data")), "one");
+  await new Promise((resolve) => setTimeout(resolve, 300));
+  sent.end("two");
+  assert.equal(String(await once(response, "data")), "two");
+});
+
+test("a body is produced only as fast as it is read", async () => {
+  let pulledCount = 0;
+  const pull = (controller: ReadableStreamDefaultController) => {
+    pulledCount += 1;
+    controller.enqueue(new Uint8Array(2 ** 20));
+  };
+  await using site = await serve(() => new Response(new ReadableStream({ pull })));
+  const [response] = (await once(httpRequest(site.url).end(), "response")) as [IncomingMessage];
+  for (let count = 0; count < 100; count++) await site.text("/healthz/live");
+  assert.ok(pulledCount < 32, `${pulledCount} MiB`);
+  response.destroy();
+});
+
+/** Streams a key's count, and notes how its loop and its request end. */
+function following(seen: string[]): RouteHandler {
+  return (request, ctx) => {
+    request.signal.addEventListener("abort", () => seen.push("aborted"));
+    const { readable, writable } = new TransformStream<string, string>();
+    const writer = writable.getWriter();
+    void (async () => {
+      for await (const count of ctx.get(counter, "a").watch("count"))
+        writer.write(String(count)).catch(() => undefined);
+      seen.push("ended");
+    })();
+    return new Response(readable.pipeThrough(new TextEncoderStream()));
+  };
+}
+
+for (const way of ["the port", "node.fetch"]) {
+  const open = async (site: Awaited<ReturnType<typeof serve>>) => {
+    const asked = way === "the port" ? site.ask("/") : site.node.fetch(new Request(site.url));
+    const reader = (await asked).body!.pipeThrough(new TextDecoderStream()).getReader();
+    assert.equal((await reader.read()).value, "0");
+    return reader;
+  };
+
+  test(`through ${way}, a client that leaves aborts the signal, and ends the route's watches`, async () => {
+    const seen: string[] = [];
+    await using site = await serve(following(seen));
+    const reader = await open(site);
+    await site.node.get("counter", "a").add();
+    assert.equal((await reader.read()).value, "1");
+    await reader.cancel();
+    await until("the watch has ended", patienceMs, () => seen.length === 2);
+    assert.deepEqual([seen, site.errors], [["aborted", "ended"], []]);
+  });
+
+  test(`through ${way}, a node that stops ends an open stream`, async () => {
+    const seen: string[] = [];
+    const site = await serve(following(seen));
+    const reader = await open(site);
+    await site.node.leave();
+    await assert.rejects(reader.read());
+    await until("the signal is aborted", patienceMs, () => seen.includes("aborted"));
+  });
+}
+
+test("a route can return what fetch has returned, and several cookies", async () => {
+  const headers = { "content-encoding": "gzip", "set-cookie": ["a=1", "b=2"] };
+  using upstream = await listen(
+    createServer((_, response) => response.writeHead(200, headers).end(gzipSync("far"))),
+  );
+  await using site = await serve((request) => fetch(upstream.url, request));
+  const response = await site.ask("/");
+  assert.deepEqual(
+    [await response.text(), response.headers.getSetCookie()],
+    ["far", ["a=1", "b=2"]],
+  );
+});
+
+test("a route's calls continue the trace of its request", async () => {
+  await using site = await serve(
+    async (_, ctx) => new Response(await ctx.get(counter, "a").traceId()),
+  );
+  const id = "4bf92f3577b34da6a3ce929d0e0e4736";
+  assert.equal(
+    await site.text("/", { headers: { traceparent: `00-${id}-00f067aa0ba902b7-01` } }),
+    id,
+  );
+});
