@@ -103,7 +103,7 @@ export function whyUnfinished(task: StoredTask, time: VirtualTime): string {
   if (wakeAt === undefined) return doing;
   return (
     `${doing} until ${isoTime(wakeAt)}, and the test clock, which began at ` +
-    `${isoTime(time.wallNow - time.now)}, shows ${isoTime(time.wallNow)}; ` +
+    `${isoTime(time.exactWallNow - time.now)}, shows ${isoTime(time.wallNow)}; ` +
     "take dates from cluster.time.wallNow instead of Date.now(), or call cluster.skip first"
   );
 }

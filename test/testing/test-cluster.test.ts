@@ -34,6 +34,16 @@ const cart = defineFunction({
 
 const functions = { cart, shop };
 
+test("the cluster's date is in whole milliseconds, as Date.now() is", async () => {
+  await using cluster = await createTestCluster({ functions: { shop }, nodes: 1 });
+  const dates: number[] = [];
+  for (let count = 0; count < 2; count++) {
+    await cluster.advance(0.5);
+    dates.push(cluster.time.wallNow);
+  }
+  assert.deepEqual(dates, dates.map(Math.floor));
+});
+
 test("a cart survives the loss of its primary", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 5, seed: 1 });
   const alice = cluster.client.get("cart", "alice");

@@ -99,7 +99,7 @@ export class VirtualTime {
     this.#startWallMs = options.startWallMs ?? Date.UTC(2026, 0, 1);
     this.clock = {
       now: () => this.#now,
-      wallNow: () => Math.floor(this.wallNow),
+      wallNow: () => this.wallNow,
     };
     this.timers = {
       after: (delayMs, run) => this.#push(undefined, delayMs, run, false),
@@ -117,7 +117,13 @@ export class VirtualTime {
     return this.#now;
   }
 
+  /** The date in whole milliseconds since the epoch, as `Date.now()` gives it. */
   get wallNow(): number {
+    return Math.floor(this.exactWallNow);
+  }
+
+  /** The date with its fraction of a millisecond, from which other clocks are derived. */
+  get exactWallNow(): number {
     return this.#startWallMs + this.#now;
   }
 
@@ -227,7 +233,7 @@ export class VirtualTime {
       return this.time.#now;
     },
     get wallNow(): number {
-      return this.time.wallNow;
+      return this.time.exactWallNow;
     },
     schedule(node: VirtualNode, delayMs: number, run: () => void, isInput: boolean): Timer {
       return this.time.#push(node, delayMs, run, isInput);

@@ -22,7 +22,7 @@ export class Audit {
   static async of(store: StoreCopy, scenario: Scenario, functions: Functions): Promise<Audit> {
     const { seed, partitionCount } = scenario;
     const cluster = await SimulatedCluster.create({ functions, seed, partitionCount });
-    cluster.time.jump(store.wallNow - cluster.time.wallNow);
+    cluster.time.jump(store.wallNow - cluster.time.exactWallNow);
     for (const [key, bytes] of store.objects) cluster.bucket.objects.set(key, bytes);
     return new Audit(cluster);
   }

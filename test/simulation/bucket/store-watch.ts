@@ -55,7 +55,7 @@ export class StoreWatch {
       ({ name, committedAt }) => name.at >= oldestAt || committedAt > time.now - this.#keepMs,
     );
     const objects = new Map(bucket.objects);
-    return { objects, wallNow: time.wallNow, kept: kept.map(({ name }) => name) };
+    return { objects, wallNow: time.exactWallNow, kept: kept.map(({ name }) => name) };
   }
 
   #judgeHead(head: Head, node: string): void {

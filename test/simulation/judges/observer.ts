@@ -208,7 +208,7 @@ export class Observer {
   /** Before it is settled, a clock that is wrong hurts nobody: nothing has been stamped by it. */
   #watchClock(node: LatticeNode, latest: HybridTime): void {
     const { clusterClock, foundation } = node.parts;
-    const { wallNow } = this.#cluster.time;
+    const wallNow = this.#cluster.time.exactWallNow;
     const offMs = clusterClock.read(foundation.platform.clock.now()) - wallNow;
     const aheadMs = hybridTimeToMs(latest) - wallNow;
     // A node may adopt the time of one that has only just adopted it, and then the errors add up.

@@ -58,7 +58,7 @@ class Stage implements World {
   }
 
   now(): number {
-    return this.#cluster.time.wallNow - this.startAt;
+    return this.#cluster.time.exactWallNow - this.startAt;
   }
 
   sleep(ms: number): Promise<void> {
@@ -75,7 +75,7 @@ class Stage implements World {
 
   async play(cluster: Cluster): Promise<History> {
     this.#cluster = cluster;
-    this.startAt = Math.ceil(cluster.time.wallNow);
+    this.startAt = Math.ceil(cluster.time.exactWallNow);
     const { jobs, faults } = this.#program;
     const gates = jobs
       .flatMap(({ steps }) => stepsIn(steps))

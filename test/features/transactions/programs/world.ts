@@ -63,7 +63,7 @@ export class World {
       { seed, partitionCount: 16, hasDisks: true, coldKeys, buggify },
       functions,
     );
-    bank.time.jump(Math.max(0, notBefore - bank.time.wallNow));
+    bank.time.jump(Math.max(0, notBefore - bank.time.exactWallNow));
     await bank.start(this.#ids);
     await bank.time.sleep(3_000);
     return bank;
@@ -98,7 +98,7 @@ export class World {
     await this.#judge("beside a backup");
     this.#bank.kill(this.#ids);
     // With the same seed, the new nodes would draw the ids of the old ones.
-    this.#bank = await this.#newCluster(this.#setting.seed + 1_000, this.#bank.time.wallNow);
+    this.#bank = await this.#newCluster(this.#setting.seed + 1_000, this.#bank.time.exactWallNow);
     await restoreCut(this.#bank, backup);
     this.#answers.clear();
     await this.#judge("after a restore");
