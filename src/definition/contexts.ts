@@ -360,14 +360,28 @@ export type StatelessContext = StatelessQueryContext &
 
 /**
  * The type of `ctx.fail`, which ends the run immediately by throwing an error with this code,
- * message and data. The data must be a value; Zod's `issues` are accepted although their type is wider.
+ * message and data. The data must be a value, as a result must: its `undefined` properties are dropped.
  */
-export type Fail = (
-  code: RefusalCode,
-  message: string,
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- only this takes Zod's paths and is still a `Value`
-  data?: Value | { issues: readonly { message: string; path: any[] }[] },
-) => never;
+export type Fail = (code: RefusalCode, message: string, data?: FailData) => never;
+
+/**
+ * The data of `ctx.fail`: a `Value` whose properties may be `undefined`, and whose objects may have an
+ * interface as their type. The compiler checks the members of a literal, and the run time all others.
+ */
+// `Fail` cannot be generic and use `NonValues`: in a loop, its arguments' types would depend on themselves.
+export type FailData =
+  | Value
+  | undefined
+  | readonly FailData[]
+  | { readonly [key: string]: FailData }
+  | (object & {
+      // These rule out dates, promises, collections, functions and errors.
+      readonly [Symbol.toPrimitive]?: never;
+      readonly [Symbol.toStringTag]?: never;
+      readonly [Symbol.iterator]?: never;
+      readonly [Symbol.hasInstance]?: never;
+      readonly stack?: never;
+    });
 
 /** Who made the call, as far as known. */
 export type Caller = (

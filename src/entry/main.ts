@@ -22,6 +22,7 @@ export type { ComputeOptions } from "../definition/compute-options.ts";
 export type {
   Caller,
   Fail,
+  FailData,
   HandlerContext,
   Log,
   QueryContext,

@@ -10,6 +10,7 @@ import {
   type AskOptions,
   type CallOptions,
   type ErrorCode,
+  type Fail,
   type Handle,
   type ReadFrom,
   type RefusalCode,
@@ -156,8 +157,42 @@ export const others = defineFunction({
       ctx.fail("indeterminate", "perhaps");
       ctx.fail(code, "no", { list: [1, "two", null, { bytes: new Uint8Array(1) }] });
     },
+    refuseWithResult(ctx, answer: Answer) {
+      const loose = { used: 1, override: answer.override };
+      ctx.fail("not_found", "no", loose);
+      ctx.fail("not_found", "no", { override: answer.override, list: [{ none: undefined }] });
+      ctx.fail("not_found", "no", answer);
+      ctx.fail("not_found", "no", [answer]);
+      ctx.fail("not_found", "no", { answer, answers: [answer] });
+      ctx.fail("not_found", "no", JSON.parse("{}") as Record<string, unknown>);
+      // @ts-expect-error a date is no value
+      ctx.fail("not_found", "no", new Date());
+      // @ts-expect-error nor is it one further down
+      ctx.fail("not_found", "no", { list: [{ at: new Date() }] });
+      // @ts-expect-error a promise must be awaited
+      ctx.fail("not_found", "no", Promise.resolve(1));
+      // @ts-expect-error a function is no value
+      ctx.fail("not_found", "no", () => 1);
+      // @ts-expect-error an error is no value
+      ctx.fail("not_found", "no", new Error("no"));
+      return answer;
+    },
   },
 });
+
+interface Answer {
+  readonly used: number;
+  readonly override?: string | undefined;
+}
+
+/** If `Fail` were generic, the compiler could not infer the type of `left`. */
+export function inLoop(fail: Fail, answer: Answer | undefined, costs: number[]): void {
+  if (answer === undefined) fail("not_found", "no");
+  for (const cost of costs) {
+    const left = answer.used - cost;
+    if (left < 0) fail("failed_precondition", "no", { left });
+  }
+}
 
 // @ts-expect-error acks are a number or "all"
 defineFunction({ handlers: {}, acks: "most" });
