@@ -364,10 +364,18 @@ export interface NestedSearchOptions {
 /**
  * Searches that work like a client's, but take a function's definition, need no grant, and cannot
  * be watched. In a handler they take locks, unless `readFrom` is "primary" or "any": `queryMany`
- * locks its keys, and handlers that both search and change a function exclude each other. `find`
- * and `total` do not see the changes of the running handler or of its calls.
+ * locks its keys, and handlers that both search and change a function exclude each other. `keys`,
+ * `find` and `total` do not see the changes of the running handler or of its calls.
  */
 export interface FunctionSearcher {
+  /**
+   * Lists the keys that have state, in the order of their UTF-8 bytes. The function needs no index.
+   * Fails as `client.keys` does.
+   */
+  readonly keys: (
+    target: AnyFunction,
+    options?: KeysOptions & NestedSearchOptions,
+  ) => AsyncIterable<string> & Readonly<Pick<Omissions, "missing">>;
   /** Finds the keys whose indexed values meet all conditions. Fails as `client.find` does. */
   readonly find: <F extends AnyFunction>(
     target: F,

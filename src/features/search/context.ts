@@ -1,6 +1,6 @@
 /**
- * `find`, `total` and `queryMany` as members of `ctx`, and of a task's `step`. They need no grant,
- * and functions pass their results on to users. So these name no key but the matches themselves.
+ * `keys`, `find`, `total` and `queryMany` as members of `ctx`, and of a task's `step`. They need no
+ * grant, and functions pass their results on to users. So these name no key but the matches themselves.
  */
 import { searcherOf } from "../../client/searcher.ts";
 import { mergeAskOptions, type AskOptions } from "../../definition/calling/call-options.ts";
@@ -66,6 +66,7 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       return (call) => promised(turn, verb, () => search(call));
     });
   return {
+    keys: lazy("keys"),
     find: lazy("find"),
     total: lazy("total"),
     queryMany:
@@ -114,6 +115,7 @@ export function stepSearcher(
     return searchDiscreetly(own, search, { requester, deadlineAt: Infinity, signal: abort.signal });
   };
   return {
+    keys: methodOf(runtime, "keys", () => call),
     find: methodOf(runtime, "find", () => call),
     total: methodOf(runtime, "total", () => call),
     queryMany: methodOf(runtime, "queryMany", () => call),
@@ -143,7 +145,7 @@ function definitionOf({ registry }: Runtime, verb: Verb, target: unknown): Regis
 }
 
 /** Where the options of each verb are, among the arguments after the function. */
-const optionsAt = { find: 1, total: 0, queryMany: 3 };
+const optionsAt = { keys: 0, find: 1, total: 0, queryMany: 3 };
 
 /** Takes `readFrom` out of a verb's options. A search always reads the primaries, so it only decides about locks. */
 function splitOptions(

@@ -168,7 +168,7 @@ export class Scanner {
       return {
         version,
         mayBeMistyped: [],
-        ...(yield* this.#lists.read(functionName, query, partitions)),
+        ...(yield* this.#lists.read(functionName, query, partitions, tag)),
       };
     const index = this.#indexFor(functionName, query);
     const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);

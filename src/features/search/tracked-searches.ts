@@ -1,6 +1,7 @@
 /**
- * The searches that watched queries have made in one index of this node. An index is otherwise
- * updated at leisure, so this class also has it catch up soon after each commit and expiry.
+ * The searches that watched queries have made in one index of this node, or in one function's key
+ * lists. An index is otherwise updated at leisure, so this class also has it catch up soon after each
+ * commit and expiry.
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import { newJob } from "../../runtime/scheduler/scheduler.ts";
@@ -46,8 +47,11 @@ export class TrackedSearches {
     return this.#searches.size === 0;
   }
 
-  /** Records a search, before the index can change again. */
-  add(tag: ReadTag, interest: SearchInterest): void {
+  /**
+   * Records a search, before the index can change again. A search that is recorded before it reads
+   * may afterwards set `until` in the result.
+   */
+  add(tag: ReadTag, interest: SearchInterest): { until: SearchInterest["until"] } {
     const search = { tag, ...interest };
     this.#searches.add(search);
     this.#awaitExpiry();
@@ -59,6 +63,7 @@ export class TrackedSearches {
     for (const { intervals } of search.query.conditions)
       bytes += intervals.length * heapBytes.value;
     this.#interests.add(tag, release, bytes);
+    return search;
   }
 
   /** Has the searches repeated that these added or removed rows concern. */

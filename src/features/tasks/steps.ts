@@ -520,15 +520,13 @@ class Execution {
       run.add({ type: "event", name: type, data });
     };
     const { principal } = this.#replay.start;
-    const { find, total, queryMany } = this.#runtime
+    const searcher = this.#runtime
       .use(searchFeature)
       .forStep({ entity: run.name.entity, principal, abort });
     return {
       attempt,
       emit,
-      find,
-      total,
-      queryMany,
+      ...searcher,
       get signal() {
         return abort.signal;
       },

@@ -52,6 +52,7 @@ test("an autonomous handler reaches other keys only by sending", async () => {
     (ctx) => ctx.get(box, "b").count(),
     (ctx) => ctx.get(tally, "b").add(1),
     (ctx) => ctx.queryMany(box, ["b"], "count"),
+    (ctx) => ctx.keys(box),
     (ctx) => ctx.find(box, {}),
     (ctx) => ctx.total(box, {}),
     (ctx) => ctx.transact(box, "{t}b").state.count.add(1),

@@ -6,7 +6,8 @@
 import type { IndexValue, Range } from "../../../definition/search.ts";
 import { IntervalTree, type Ends, type IntervalNode } from "./interval-tree.ts";
 import { isUndecided, unusableValue } from "./left-out.ts";
-import { matches, type FindQuery, type TotalQuery } from "./query.ts";
+import { compareTexts } from "./order.ts";
+import { matches, type KeysQuery, type Query } from "./query.ts";
 import { elementsOf, type Row } from "./row.ts";
 import { intervalsMax } from "./sources.ts";
 import { isNumeral, lookalikeOf } from "./value-types.ts";
@@ -14,8 +15,8 @@ import type { Spelling } from "./words.ts";
 
 /** What one node's answer to a search depends on. */
 export interface SearchInterest {
-  readonly query: FindQuery | TotalQuery;
-  /** A match that proves that more follow the page. Those behind it make no difference. */
+  readonly query: Query;
+  /** A match that proves that more follow the page, or the last key of a full list. Those behind it make no difference. */
   readonly until: Row | undefined;
 }
 
@@ -78,11 +79,17 @@ export class SearchInterests<T extends SearchInterest> {
 }
 
 export function concerns({ query, until }: SearchInterest, row: Row): boolean {
+  if (query.type === "keys") return isOnList(query, until, row);
   if (unusableValue(query, row) !== undefined || isUndecided(query, row)) return true;
   if (!matches(query, row)) return false;
   if (query.type === "total" || query.count || row.unindexed) return true;
   const { after, compare } = query;
   return (!after || compare(row, after) > 0) && (!until || compare(row, until) <= 0);
+}
+
+function isOnList({ prefix, after }: KeysQuery, until: Row | undefined, { key }: Row): boolean {
+  if (!key.startsWith(prefix) || compareTexts(key, after) <= 0) return false;
+  return !until || compareTexts(key, until.key) <= 0;
 }
 
 /** Adds the branches whose condition a row may meet, or would be reported as left out of. */

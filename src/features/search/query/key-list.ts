@@ -25,6 +25,8 @@ export class KeyList {
   /** The keys that have changed while the list is being built. */
   #missed: Set<EntityName> | undefined = new Set();
   readonly #expiring = new Map<EntityName, number>();
+  /** No key expires before this cluster time, apart from those that `takeExpired` has returned. */
+  nextExpiryAt = Infinity;
 
   /** @param names the partition's entity names; those of other functions are ignored */
   constructor(functionName: string, names: Iterable<EntityName>, visibleUntil: VisibleUntil) {
@@ -62,9 +64,35 @@ export class KeyList {
     else this.#missed.add(name);
   }
 
+  /** Whether a page would show an entity, as far as the list knows of its changes. */
+  shows(name: EntityName, now: number): boolean {
+    return this.#names[this.#placeOf(name)] === name && this.#isUnexpired(name, now);
+  }
+
+  /** Returns the keys that have expired since the last call. */
+  takeExpired(now: number): string[] {
+    const since = this.nextExpiryAt;
+    if (since > now) return [];
+    const keys: string[] = [];
+    this.nextExpiryAt = Infinity;
+    for (const [name, at] of this.#expiring) {
+      if (at > now) this.nextExpiryAt = Math.min(this.nextExpiryAt, at);
+      else if (at >= since) keys.push(name.slice(this.#start.length));
+    }
+    return keys;
+  }
+
+  #placeOf(name: EntityName): number {
+    return bisect(this.#names, (other) => compareTexts(other, name) >= 0);
+  }
+
+  #isUnexpired(name: EntityName, now: number): boolean {
+    return (this.#expiring.get(name) ?? Infinity) > now;
+  }
+
   #update(name: EntityName): void {
     this.#expiring.delete(name);
-    const at = bisect(this.#names, (other) => compareTexts(other, name) >= 0);
+    const at = this.#placeOf(name);
     const wasThere = this.#names[at] === name;
     if (this.#look(name) === wasThere) return;
     if (wasThere) this.#names.splice(at, 1);
@@ -84,7 +112,7 @@ export class KeyList {
     for (let at = from; at < to; at++) {
       if (items.length === most) return { items, hasMore: true };
       const name = names[at]!;
-      if ((this.#expiring.get(name) ?? Infinity) > now) items.push(name.slice(this.#start.length));
+      if (this.#isUnexpired(name, now)) items.push(name.slice(this.#start.length));
     }
     return { items, hasMore: false };
   }
@@ -92,7 +120,10 @@ export class KeyList {
   /** Whether an entity has state and so belongs in the list. Also records its expiry time. */
   #look(name: EntityName): boolean {
     const until = this.#visibleUntil(name);
-    if (until > 0 && until < Infinity) this.#expiring.set(name, until);
+    if (until > 0 && until < Infinity) {
+      this.#expiring.set(name, until);
+      this.nextExpiryAt = Math.min(this.nextExpiryAt, until);
+    }
     return until > 0;
   }
 }
