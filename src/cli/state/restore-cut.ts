@@ -70,7 +70,7 @@ class Passes {
     await this.#pass("reserve", () => true);
     if (first === undefined || this.isStopped) return;
     await this.#writeOne("begin", first.line);
-    await this.#pass("fill", isActive);
+    await this.#pass("fill", isActive, first.line);
   }
 
   /** The backup's code comes with its own `auth`, which may refuse this command, so it begins to run last. */
@@ -106,7 +106,8 @@ class Passes {
     return undefined;
   }
 
-  async #pass(step: string, isWanted: (text: string) => boolean): Promise<void> {
+  /** @param counted a line that is written already, and that a retry must not count again */
+  async #pass(step: string, isWanted: (text: string) => boolean, counted?: Line): Promise<void> {
     if (this.isStopped) return;
     const { backup, terminal, withCode } = this.#restoring;
     const hasTwoPasses = this.#plan.firstActive !== undefined;
@@ -116,6 +117,7 @@ class Passes {
       terminal,
       path: backup.file,
       bytes: backup.manifest.bytes,
+      admits: ({ number }) => number !== counted?.number,
       edit: (text) =>
         isWanted(text) && (withCode ? text !== this.#plan.history?.text : !isCode(text))
           ? this.#plan.trimmed(text)

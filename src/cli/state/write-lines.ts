@@ -12,8 +12,15 @@ export interface Answer {
   readonly written: number;
   readonly same: number;
   readonly later: readonly number[];
-  readonly failed: readonly (Problem & { readonly line: number; readonly retryable: boolean })[];
+  readonly failed: readonly Failure[];
   readonly warnings?: readonly { readonly message: string; readonly lines: readonly number[] }[];
+}
+
+interface Failure extends Problem {
+  readonly line: number;
+  readonly retryable: boolean;
+  /** Whether the line may have been written in spite of the error. */
+  readonly indeterminate?: boolean;
 }
 
 export interface Problem {
@@ -53,6 +60,16 @@ export interface LineWriterOptions {
   readonly warned?: (line: Line, remarks: readonly Remark[]) => void;
   /** Whether lines whose unique values are taken are retried at the end, when those may be free. */
   readonly retriesTaken?: boolean;
+}
+
+/** The lines of one request. */
+interface Attempt {
+  readonly lines: readonly Line[];
+  /**
+   * Whether an earlier attempt may have written these lines. A key that already has its line's state
+   * then counts as written.
+   */
+  readonly mayBeWritten: boolean;
 }
 
 /** A line with a unique value that another key holds. */
@@ -130,39 +147,58 @@ export class LineWriter {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
+  /** Sends a batch, and repeats the lines that fail temporarily until none has got through for a minute. */
   async #send(lines: readonly Line[]): Promise<void> {
     const { cluster, page, refused } = this.#options;
     const length = lines.reduce((sum, { text }) => sum + text.length, 0);
-    const patience = Patience.forLength(cluster, length);
-    for (let left = lines; left.length > 0;) {
+    const attempts: Attempt[] = [{ lines, mayBeWritten: false }];
+    // The minute begins at the first failure, because a slow node may take longer for one request.
+    let patience: Patience | undefined;
+    const pauseAfter = (error: unknown): Promise<void> =>
+      (patience ??= Patience.forLength(cluster, length)).after(error);
+    for (let attempt; (attempt = attempts.shift()) !== undefined;) {
+      const { lines: sent, mayBeWritten } = attempt;
       let answer: Answer;
       try {
-        const body = left.map(({ text }) => text).join("\n");
+        const body = sent.map(({ text }) => text).join("\n");
         const to = cluster.next();
         answer = await whileAlive(to, silence, (signal) => to.send<Answer>(page, body, signal));
       } catch (error) {
-        await patience.after(error);
+        await pauseAfter(error);
+        attempts.push(attempt);
         continue;
       }
-      const lineAt = (place: number): Line => left[place - 1]!;
-      this.#count(answer, lineAt);
+      const lineAt = (place: number): Line => sent[place - 1]!;
+      this.#count(answer, lineAt, mayBeWritten);
       const again = answer.failed.filter(({ retryable }) => retryable);
+      if (again.length < sent.length) patience?.renew();
       const [first] = again;
-      if (first === undefined) return;
-      const isOver = await patience.after(new LatticeError("unavailable", first.message)).then(
+      if (first === undefined) continue;
+      const isOver = await pauseAfter(new LatticeError("unavailable", first.message)).then(
         () => false,
         () => true,
       );
-      if (isOver) for (const problem of again) refused(lineAt(problem.line), problem);
-      left = isOver ? [] : again.map(({ line }) => lineAt(line));
+      const groups = Map.groupBy(
+        again,
+        (failure) => mayBeWritten || failure.indeterminate === true,
+      );
+      for (const [isUnsure, failures] of groups) {
+        if (isOver) for (const one of failures) refused(lineAt(one.line), givenUp(one, isUnsure));
+        else
+          attempts.push({
+            lines: failures.map(({ line }) => lineAt(line)),
+            mayBeWritten: isUnsure,
+          });
+      }
     }
   }
 
   /** Counts and reports the lines whose outcome is final. */
-  #count(answer: Answer, lineAt: (place: number) => Line): void {
+  #count(answer: Answer, lineAt: (place: number) => Line, mayBeWritten: boolean): void {
     const { refused, warned } = this.#options;
     this.written += answer.written;
-    this.same += answer.same;
+    if (mayBeWritten) this.written += answer.same;
+    else this.same += answer.same;
     for (const { message, lines } of answer.warnings ?? [])
       for (const place of lines) warned?.(lineAt(place), [{ message }]);
     for (const place of answer.later) refused(lineAt(place), undefined);
@@ -181,4 +217,11 @@ export class LineWriter {
     const { retriesTaken = false } = this.#options;
     return retriesTaken && code === "already_exists" && this.#blockedLength < blockedLengthMax;
   }
+}
+
+/** Describes a line whose temporary failure has outlasted the retries. */
+function givenUp({ code, message }: Problem, mayBeWritten: boolean): Problem {
+  const cause = "a node was slow or the key was unavailable for a minute";
+  const outcome = mayBeWritten ? "may not have been written" : "was not written";
+  return { code, message: `${cause}, so the line ${outcome} (${message})` };
 }

@@ -17,6 +17,7 @@ import type { Draft } from "../../state/draft.ts";
 import { holdsRows } from "../../state/load-parts.ts";
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import type { Load, PartRows, StoredRow } from "../../state/whole-tables.ts";
+import { callPrimary } from "./call-primary.ts";
 import type { StagedLoads } from "./staged-loads.ts";
 import { batchesOf } from "./table-rows.ts";
 
@@ -87,7 +88,12 @@ async function sendRows(
     let offset = 0;
     for await (const rows of batchesOf(table.rows(), platform)) {
       const input = { id, field: table.field, offset, rows } satisfies RowsInput;
-      const isAccepted = await caller.change(name, loadOperation, input, { isProtected: false });
+      const isAccepted = await callPrimary(caller, {
+        name,
+        operation: loadOperation,
+        input,
+        writes: false,
+      });
       if (isAccepted !== true) return false;
       offset += rows.length;
     }

@@ -22,6 +22,7 @@ import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-
 import { noteOfTimers } from "../timers/restored-timers.ts";
 import { acquire } from "../unique/acquire.ts";
 import { claimsAtStake } from "../unique/claims.ts";
+import { callPrimary } from "./call-primary.ts";
 import { isActive, isSend } from "./cut-entry.ts";
 import { takeParkedSends } from "./failure-rows.ts";
 import { writeTimeoutMs } from "./key-size.ts";
@@ -91,8 +92,15 @@ export async function restoreKey(
   const name = entityName(functionName, key);
   const send = (part: Pick<RestoreInput, "image" | "load">): Promise<Restoration> => {
     const input = { ...options, ...part, receipts } satisfies RestoreInput as unknown as Value;
-    const how = { isProtected: false, timeoutMs: writeTimeoutMs(part.image) };
-    return loading.caller.change(name, restoreOperation, input, how) as Promise<Restoration>;
+    const writes = options.step !== "ask";
+    const call = {
+      name,
+      operation: restoreOperation,
+      input,
+      writes,
+      timeoutMs: writeTimeoutMs(part.image),
+    };
+    return callPrimary(loading.caller, call) as Promise<Restoration>;
   };
   if (image.length <= oneCommitBytesMax) return send({ image });
   const { rest, tables, failedTasks } = await splitImage(name, image, loading.platform, true);

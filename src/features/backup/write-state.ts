@@ -48,6 +48,7 @@ import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-
 import type { PartRows } from "../../state/whole-tables.ts";
 import { codeFunction } from "../deploy/code-store.ts";
 import { claimsFromPlain, hasClaims } from "../unique/claims.ts";
+import { callPrimary } from "./call-primary.ts";
 import { examine, rejectionFor, type Examination } from "./import-doubts.ts";
 import { bytesOf, importedTables } from "./imported-rows.ts";
 import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
@@ -265,8 +266,11 @@ function adopt(
   const { caller } = writing;
   const { isDryRun } = how;
   const send = async (input: AdoptInput): Promise<Adoption> => {
-    const result = (await caller.change(name, adoptOperation, input as unknown as Value, {
-      isProtected: false,
+    const result = (await callPrimary(caller, {
+      name,
+      operation: adoptOperation,
+      input: input as unknown as Value,
+      writes: !isDryRun && input.load?.isLast !== false,
     })) as AdoptResult;
     if (result !== "claims kept" && result !== "only claims differ") return result;
     if (input.load?.isLast !== true) warn?.(claimsKept);

@@ -4,6 +4,7 @@
  */
 import { isRecord } from "../../definition/checks/options.ts";
 import { adoptOperation, type AdoptInput } from "../../features/backup/adopt-operation.ts";
+import { callPrimary } from "../../features/backup/call-primary.ts";
 import { checkRemoved } from "../../features/jobs/step.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
@@ -39,13 +40,12 @@ export async function deleteKey(
     isDryRun,
   };
   const name = entityName(functionName, key);
-  const options = { isProtected: false };
-  return (await parts.caller.change(
+  return (await callPrimary(parts.caller, {
     name,
-    adoptOperation,
-    input as unknown as Value,
-    options,
-  )) as Adoption;
+    operation: adoptOperation,
+    input: input as unknown as Value,
+    writes: !isDryRun,
+  })) as Adoption;
 }
 
 function targetOf(line: string): { readonly functionName: string; readonly key: string } {

@@ -20,7 +20,7 @@
  *          &delete                    deletes these keys instead, if no node defines their function,
  *                                     or else as far as `replace-before` allows
  */
-import { LatticeError } from "../../model/error.ts";
+import { isCutShort, LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { bodyLines, bodyText } from "../../transport/http-body.ts";
@@ -66,6 +66,8 @@ export interface FailedLine {
   readonly message: string;
   /** Whether the line may succeed if it is sent again. */
   readonly retryable: boolean;
+  /** Set if the line may have been written in spite of the error. */
+  readonly indeterminate?: true;
 }
 
 /**
@@ -206,8 +208,9 @@ async function write(
   } catch (error) {
     if (!(error instanceof LatticeError))
       return { line, code: "internal", message: String(error), retryable: false };
-    const { code, message, retryable, indeterminate } = error;
-    return { line, code, message, retryable: retryable || indeterminate };
+    const { code, message, indeterminate } = error;
+    const retryable = isCutShort(error) || indeterminate;
+    return { line, code, message, retryable, ...(indeterminate && { indeterminate }) };
   }
 }
 
