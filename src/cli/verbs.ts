@@ -536,7 +536,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "List failed background work, and retry or discard it",
     details:
-      "Covers sends, events, timers, tasks, and the messages that sinks have set aside. TARGET is the function or function/key that keeps the work: for a send, its sender. Exits with code 3 if part of the cluster did not answer, and with 1 if something could not be retried.\n\nNot kept: calls of clients, repeating timers, timers that call ctx.fail, messages that a source skips, tasks after a week, and all but a sender's latest 128 refusals by ctx.fail. `latticework failures` counts failed calls, whether or not they are kept.",
+      "Covers sends, events, timers, tasks, and the messages that sinks have set aside. TARGET is the function or function/key that keeps the work: for a send, its sender. Exits with code 3 if part of the cluster did not answer, and with 1 if something could not be retried.\n\nNot kept: calls of clients, and the runs of repeating timers. `latticework failures` counts failed calls, whether or not they are kept.",
     options: [
       anyNode,
       {

@@ -28,7 +28,7 @@ const sharedFolders: Readonly<Record<string, string>> = {
 };
 
 /** The packages that pages import besides this one and its peers. */
-const borrowed = ["@types/react", "@types/react-dom", "better-auth", "openai", "zod"];
+const borrowed = ["@types/react", "@types/react-dom", "better-auth", "hono", "openai", "zod"];
 
 /** Resolves with what puts free ports in place of those that the pages name. */
 export async function placeOnFreePorts(): Promise<(code: string) => string> {
