@@ -265,6 +265,7 @@ exports.layers = {
       "model",
       "platform",
       "platform/node/exit-guard",
+      "platform/node/cluster-secret",
       "platform/node/collector",
       "platform/node/file-modes",
       "platform/node/heap-limit",

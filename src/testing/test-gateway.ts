@@ -20,7 +20,9 @@ export async function fetchFrom(
   const gateway = await time.standStill(gateways.get(node)!);
   const paced = <T>(work: Promise<T>): Promise<T> => atRealPace(time, life, work);
   const response = await paced(gateway.fetch(request));
-  const reader = response.body?.getReader();
+  // The body of a route may make calls while it is read.
+  const isOfRoute = gateway.routes.takes(new URL(request.url).pathname);
+  const reader = isOfRoute ? response.body?.getReader() : undefined;
   if (reader === undefined) return response;
   const source: UnderlyingDefaultSource = {
     async pull(controller) {

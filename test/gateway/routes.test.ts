@@ -43,7 +43,7 @@ async function serve(
   const errors: string[] = [];
   const quiet = (): void => undefined;
   const error = (message: string, fields?: object) =>
-    void errors.push(`${message} ${String(Reflect.get(fields ?? {}, "error"))}`);
+    void errors.push(`${message} ${JSON.stringify(fields)}`);
   const logger: Logger = {
     level: "warn",
     debug: quiet,

@@ -57,7 +57,7 @@ describe("deployed auth", { concurrency: 2 }, () => {
     });
     const fixed = await deploy("fixed.mjs");
     assert.deepEqual(
-      [fixed.how, /brings back/.test(fixed.stderr), await statuses()],
+      [fixed.how, fixed.stderr.includes("brings back"), await statuses()],
       [0, false, [401, 401, 401]],
     );
     await until(

@@ -30,5 +30,5 @@ export function authWith({ everybody, user }: Rules): Authenticate {
   ]);
 
   return async (client) =>
-    client.token === undefined ? guest : ((await operator(client)) ?? users(client));
+    client.token === undefined ? guest : (operator(client) ?? users(client));
 }

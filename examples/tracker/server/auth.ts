@@ -31,7 +31,7 @@ const others = tokenAuth([
   },
 ]);
 
-export const auth: typeof users = async (client) => (await others(client)) ?? users(client);
+export const auth: typeof users = async (client) => others(client) ?? users(client);
 
 /** Returns a JSON Web Token that identifies the user to every node. */
 export function tokenFor(username: string): string {

@@ -14,7 +14,7 @@ import { CrashRecord, holdMs } from "./crash-record.ts";
 import { loadBundle, loadMsMax, type OwnModules } from "./load-bundle.ts";
 import { Probation } from "./probation.ts";
 import type { History } from "./releases.ts";
-import type { CodeWorld, Running } from "./running-code.ts";
+import type { CodeWorld, Program, Running } from "./running-code.ts";
 import { forStoredCode } from "./stored-code.ts";
 
 interface CodeSettings {
@@ -64,8 +64,8 @@ export async function realCode(
     }
     if (release !== undefined) crashes.watch(release);
     const bundle = release?.bundle;
-    const { functions = own, auth } =
-      (bundle && (await world.load(bundle, remembered.source))) ?? {};
+    const { functions, auth }: Program =
+      bundle === undefined ? { functions: own } : await world.load(bundle, remembered.source);
     return { world: { ...world, remembered: { ...remembered, auth } }, functions };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT")

@@ -235,16 +235,20 @@ export class RunningCode {
     if (known.length === 0 && this.#running === undefined) return;
     this.history = known.reduce(newerOf, this.history);
     try {
-      this.#checkGuarded(this.history[0]?.bundle?.hasAuth === true);
-      if (this.history !== this.#running?.history) await this.#switchTo(this.history);
-      else if (this.phase !== "running") this.#runtime.access.use(this.#running.auth);
-      if (this.phase === "starting") this.#mentionOverride();
-      this.phase = "running";
-      this.#runtime.registry.isProvisional = false;
-      this.#loadProblem = "";
+      await this.#run(this.history);
     } catch (error) {
       await this.#failed(error);
     }
+  }
+
+  async #run(history: History): Promise<void> {
+    this.#checkGuarded(history[0]?.bundle?.hasAuth === true);
+    if (history !== this.#running?.history) await this.#switchTo(history);
+    else if (this.phase !== "running") this.#runtime.access.use(this.#running.auth);
+    if (this.phase === "starting") this.#mentionOverride();
+    this.phase = "running";
+    this.#runtime.registry.isProvisional = false;
+    this.#loadProblem = "";
   }
 
   /**

@@ -34,7 +34,7 @@ export function routeContextOf(
     authenticate: (request: Request) => visit.authenticate(request),
     as: (principal: Principal) => {
       if (principal !== passedOn && !isBuiltIn(principal)) checkPrincipal(principal);
-      return visit.clientAs(principal) as NodeClient<false>;
+      return visit.clientAs(principal);
     },
     remoteAddress: arrival.remoteAddress,
     log: visit.log,
@@ -96,7 +96,8 @@ class Visit {
     try {
       if (user !== undefined) checkCall(this.#node, call, user);
     } catch (error) {
-      return Promise.reject(error as LatticeError);
+      if (!(error instanceof LatticeError)) throw error;
+      return Promise.reject(error);
     }
     if (this.#turn.traceIdIfAny === "" || call.options.traceparent !== undefined)
       return perform(call);

@@ -95,9 +95,11 @@ export class StandingLogin {
     this.#isUnchecked &&= answer instanceof LatticeError;
     const error = answer instanceof LatticeError ? this.#finalOf(answer) : this.#take(answer);
     this.#hasThrown = answer instanceof AuthFailure;
-    if (error === undefined) return this.#checkLater();
-    this.stop();
-    this.#options.ended(error);
+    if (error === undefined) this.#checkLater();
+    else {
+      this.stop();
+      this.#options.ended(error);
+    }
   }
 
   /**

@@ -197,7 +197,10 @@ export class DocumentDraft {
       ? bytes > historyBytesMax || this.compacts === "always"
       : outweighs(bytes, document, historyBytes);
     if (!isDue && this.compacts === "never") return undefined;
-    if (postpone !== undefined) return void postpone();
+    if (postpone !== undefined) {
+      postpone();
+      return undefined;
+    }
     const fresh = freshDocument(document, this.#writer, hasEditors);
     return isDue || bytes > 1.5 * fresh.length + historyBytes ? fresh : undefined;
   }

@@ -1,7 +1,7 @@
 /** Adapts `node:http` requests and responses to a handler that takes a `Request` and returns a `Response`. */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { createRequest, sendResponse } from "@remix-run/node-fetch-server";
-import { requestTimeoutMs, streamSilenceMsMax } from "../limits.ts";
+import { streamSilenceMsMax } from "../limits.ts";
 
 /** The routes of an application, which share a node's port. */
 export interface PortRoutes {
@@ -13,7 +13,7 @@ export interface PortRoutes {
   failed(error: unknown): void;
 }
 
-/** The sockets whose current request streams its body to a route. */
+/** The sockets whose current request is a route's, until the server's time limit for that request has passed. */
 const uploading = new WeakSet<object>();
 
 /** Answers a request with a route. Both bodies stream at the pace of their readers. */
@@ -41,15 +41,11 @@ export async function answerWithRoutes(
     if (!outgoing.destroyed) routes.failed(error);
     outgoing.destroy();
   }
-  uploading.delete(socket);
-  if (!incoming.complete) dropRest(incoming);
-}
-
-/** Reads what a route has left of a body, so that its sender can finish and read the answer. */
-function dropRest(incoming: IncomingMessage): void {
-  const late = AbortSignal.timeout(requestTimeoutMs);
-  late.addEventListener("abort", () => incoming.complete || incoming.socket.destroy());
-  incoming.removeAllListeners("data").resume();
+  const hasTimeLimit = uploading.delete(socket);
+  if (incoming.complete) return;
+  // What the route has left of the body is dropped, so that its sender can finish and read the answer.
+  if (hasTimeLimit) incoming.removeAllListeners("data").resume();
+  else socket.destroySoon();
 }
 
 /** Exempts the requests of routes from a server's time limit for a whole request. They have their own deadline. */
@@ -57,7 +53,7 @@ export function allowSlowUploads(server: Server): void {
   const emit = server.emit.bind(server) as (event: string, ...args: unknown[]) => boolean;
   server.emit = (event: string, ...args: unknown[]) => {
     const isLate = event === "clientError" && (args[0] as NodeJS.ErrnoException).code === lateCode;
-    return (isLate && uploading.has(args[1] as object)) || emit(event, ...args);
+    return (isLate && uploading.delete(args[1] as object)) || emit(event, ...args);
   };
 }
 

@@ -16,7 +16,7 @@ const page = defineFunction({
     },
     async rewrite(ctx, { text, other }: { text: string; other: string }): Promise<void> {
       ctx.state.text.delete(0, ctx.state.text.length);
-      for (const letter of [...text].reverse()) ctx.state.text.insert(0, letter);
+      for (const letter of text.split("").reverse()) ctx.state.text.insert(0, letter);
       await ctx.get(page, other).append(".");
     },
   },
