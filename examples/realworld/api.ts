@@ -14,14 +14,15 @@ import type { Account, Stamp, Store, Viewer } from "./model.ts";
 const requestBytesMax = 2 ** 20;
 const popularTagCount = 20;
 
-export function createApi(store: Store, tokenSecret: string) {
+/** Each request brings its store: `api.fetch(request, { store })`. */
+export function createApi(tokenSecret: string) {
   const me = (c: Context) => userOfToken(tokenSecret, tokenOf(c)) ?? refuse(401, "please log in");
   const viewer = (c: Context): Viewer => (tokenOf(c) === "" ? null : me(c));
   const allowOrigins = cors();
   const tooLarge = () => refuse(413, "the request is too large");
   const limitBody = bodyLimit({ maxSize: requestBytesMax, onError: tooLarge });
 
-  const api = new Hono().basePath("/api");
+  const api = new Hono<{ Bindings: { store: Store } }>().basePath("/api");
   // These two middlewares are costly, so they run only for the requests that need them.
   api.use((c, next) => (c.req.header("origin") === undefined ? next() : allowOrigins(c, next)));
   api.on(["POST", "PUT"], "*", (c, next) =>
@@ -35,80 +36,82 @@ export function createApi(store: Store, tokenSecret: string) {
   api.post("/users", async (c) => {
     const { password, ...user } = (await bodyOf(c, inputs.registration)).user;
     const passwordHash = await hashPassword(password);
-    const account = await found(store.register({ ...user, passwordHash }));
+    const account = await found(c.env.store.register({ ...user, passwordHash }));
     return c.json(userOf(account, issueToken(tokenSecret, account.id)), 201);
   });
   api.post("/users/login", async (c) => {
     const { email, password } = (await bodyOf(c, inputs.login)).user;
-    const account = await store.accountByEmail(email);
+    const account = await c.env.store.accountByEmail(email);
     const isRight = await isPassword(password, account?.passwordHash);
     if (!account || !isRight) refuse(401, "wrong email or password");
     return c.json(userOf(account, issueToken(tokenSecret, account.id)));
   });
-  api.get("/user", async (c) => c.json(userOf(await found(store.account(me(c))), tokenOf(c))));
+  api.get("/user", async (c) =>
+    c.json(userOf(await found(c.env.store.account(me(c))), tokenOf(c))),
+  );
   api.put("/user", async (c) => {
     const id = me(c);
     const { password, ...user } = (await bodyOf(c, inputs.settings)).user;
     const change = password ? { ...user, passwordHash: await hashPassword(password) } : user;
-    return c.json(userOf(await found(store.updateAccount(id, change)), tokenOf(c)));
+    return c.json(userOf(await found(c.env.store.updateAccount(id, change)), tokenOf(c)));
   });
 
   api.get("/profiles/:name", async (c) =>
-    c.json({ profile: await found(store.profile(viewer(c), c.req.param("name"))) }),
+    c.json({ profile: await found(c.env.store.profile(viewer(c), c.req.param("name"))) }),
   );
   api.on(["POST", "DELETE"], "/profiles/:name/follow", async (c) => {
-    await store.follow(me(c), c.req.param("name"), c.req.method === "POST");
-    return c.json({ profile: await found(store.profile(me(c), c.req.param("name"))) });
+    await c.env.store.follow(me(c), c.req.param("name"), c.req.method === "POST");
+    return c.json({ profile: await found(c.env.store.profile(me(c), c.req.param("name"))) });
   });
 
   api.get("/articles", async (c) => {
     const query = c.req.query();
     return c.json(
-      await store.list(viewer(c), inputs.filter.parse(query), inputs.paging.parse(query)),
+      await c.env.store.list(viewer(c), inputs.filter.parse(query), inputs.paging.parse(query)),
     );
   });
   api.get("/articles/feed", async (c) =>
-    c.json(await store.feed(me(c), inputs.paging.parse(c.req.query()))),
+    c.json(await c.env.store.feed(me(c), inputs.paging.parse(c.req.query()))),
   );
   api.post("/articles", async (c) => {
     const article = { ...stampOf(me(c)), ...(await bodyOf(c, inputs.article)).article };
     return c.json(
-      { article: await store.publish({ ...article, slug: slugOf(article.title) }) },
+      { article: await c.env.store.publish({ ...article, slug: slugOf(article.title) }) },
       201,
     );
   });
   api.get("/articles/:slug", async (c) =>
-    c.json({ article: await found(store.article(viewer(c), c.req.param("slug"))) }),
+    c.json({ article: await found(c.env.store.article(viewer(c), c.req.param("slug"))) }),
   );
   api.put("/articles/:slug", async (c) => {
     const { author, updatedAt } = stampOf(me(c));
     const { article } = await bodyOf(c, inputs.edit);
-    await store.edit(author, c.req.param("slug"), { ...article, updatedAt });
-    return c.json({ article: await found(store.article(author, c.req.param("slug"))) });
+    await c.env.store.edit(author, c.req.param("slug"), { ...article, updatedAt });
+    return c.json({ article: await found(c.env.store.article(author, c.req.param("slug"))) });
   });
   api.delete("/articles/:slug", async (c) => {
-    await store.remove(me(c), c.req.param("slug"));
+    await c.env.store.remove(me(c), c.req.param("slug"));
     return c.body(null, 204);
   });
   api.on(["POST", "DELETE"], "/articles/:slug/favorite", async (c) => {
     const on = c.req.method === "POST";
-    return c.json({ article: await found(store.favorite(me(c), c.req.param("slug"), on)) });
+    return c.json({ article: await found(c.env.store.favorite(me(c), c.req.param("slug"), on)) });
   });
 
   api.get("/articles/:slug/comments", async (c) =>
-    c.json({ comments: await found(store.comments(viewer(c), c.req.param("slug"))) }),
+    c.json({ comments: await found(c.env.store.comments(viewer(c), c.req.param("slug"))) }),
   );
   api.post("/articles/:slug/comments", async (c) => {
     const comment = { ...stampOf(me(c)), ...(await bodyOf(c, inputs.comment)).comment };
-    return c.json({ comment: await found(store.comment(c.req.param("slug"), comment)) });
+    return c.json({ comment: await found(c.env.store.comment(c.req.param("slug"), comment)) });
   });
   api.delete("/articles/:slug/comments/:id", async (c) => {
     const { slug, id } = c.req.param();
-    await store.removeComment(me(c), slug, inputs.commentId.parse(id));
+    await c.env.store.removeComment(me(c), slug, inputs.commentId.parse(id));
     return c.body(null, 204);
   });
 
-  api.get("/tags", async (c) => c.json({ tags: await store.tags(popularTagCount) }));
+  api.get("/tags", async (c) => c.json({ tags: await c.env.store.tags(popularTagCount) }));
   return api;
 }
 
@@ -158,6 +161,7 @@ function explain(error: Error): [Status, ...messages: string[]] {
     return [422, ...error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`)];
   const status = error instanceof LatticeError && refusals[error.code];
   if (status) return [status, error.message];
+  if (error instanceof LatticeError && error.retryable) return [503, "please try again"];
   console.error(error);
   return [500, "something went wrong"];
 }

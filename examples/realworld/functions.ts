@@ -4,7 +4,7 @@ import type { Account, Article, Comment, Edit, Favorites, Head, Stamp, Viewer } 
 
 const blank: Account = { id: "", username: "", email: "", passwordHash: "", bio: "", image: "" };
 
-const user = defineFunction({
+export const user = defineFunction({
   state: { account: crdt.record(blank), follows: crdt.set<string>() },
   handlers: {
     async save(ctx, change: Partial<Account>) {
@@ -60,7 +60,7 @@ function owned<T extends Stamp>(ctx: Reading, it: T | undefined, me: string): T 
 }
 
 /** The key of an article is `{slug}`. The braces let it share transactions with its favorites. */
-const article = defineFunction({
+export const article = defineFunction({
   state,
   index,
   handlers: {
@@ -101,7 +101,7 @@ const article = defineFunction({
 });
 
 /** The key of a favorite is `{slug}/user`. It exists so that searches can find it. */
-const favorite = defineFunction({
+export const favorite = defineFunction({
   state: { head: crdt.register({ fan: "", ...noHead }) },
   index: { ...index, fan: ({ head }) => head.value.fan },
   queries: { preview: (ctx, me: Viewer) => ctx.get(article, ctx.key.split("/")[0]!).preview(me) },
@@ -115,5 +115,3 @@ function setFavorite(ctx: HandlerContext<typeof state>, { me, on }: Vote): Artic
   else ctx.state.fans.delete(me);
   return read(ctx, me);
 }
-
-export const functions = { user, article, favorite };

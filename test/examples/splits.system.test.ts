@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { Functions } from "latticework";
 import { createTestCluster, type TestCluster } from "latticework/testing";
 import { functions as carts } from "../../examples/cart/functions.ts";
-import { functions as realWorld } from "../../examples/realworld/functions.ts";
+import { user } from "../../examples/realworld/functions.ts";
 
 /** Cuts off one node, and waits until it would serve alone. Returns a node of each side. */
 async function split<F extends Functions>(cluster: TestCluster<F>) {
@@ -15,7 +15,7 @@ async function split<F extends Functions>(cluster: TestCluster<F>) {
 }
 
 test("RealWorld keeps a new password, although the other side edits the bio", async () => {
-  await using cluster = await createTestCluster({ functions: realWorld });
+  await using cluster = await createTestCluster({ functions: { user } });
   const ann = cluster.client.get("user", "ann");
   await ann.save({ username: "ann", email: "old@example.org", passwordHash: "old" });
   const { majority, minority } = await split(cluster);

@@ -39,7 +39,7 @@ const targets = [
 
 export const realworldBench: ClusterBench = {
   name,
-  title: "A blogging site on 1 embedded node and on PostgreSQL, both durable",
+  title: "A blogging site on 1 node and on PostgreSQL, both durable",
   ...atPlaces(targets.flatMap(({ of, to = of }) => [of, to])),
   references: ["realworld-postgres"],
   warmUpLoads: [closed(concurrency, { callCount: 1_000 })],

@@ -1,14 +1,12 @@
 /** The HTTP layer of `examples/realworld` on each store, filled with the same data. */
 import type { Pool } from "pg";
-import { functions } from "../../../examples/realworld/functions.ts";
-import { createStore } from "../../../examples/realworld/store.ts";
 import { ownFolder } from "../../lib/own-folder.ts";
 import { startNode } from "../../lib/start-node.ts";
 import type { Subject } from "../../lib/subject.ts";
 import { postgresTimeUs, startPostgres } from "../../peers/postgres-server.ts";
 import { makeSite } from "./data.ts";
 import { fillSite } from "./fill-site.ts";
-import { serveApi } from "./serve-api.ts";
+import { originOf, serveApi, siteFunctions as functions } from "./serve-api.ts";
 import { createSqlStore, schema } from "./sql-store.ts";
 import { visitors } from "./visitors.ts";
 
@@ -20,7 +18,7 @@ export const onLatticework: Subject = {
       user: (id) => node.get("user", id),
       article: (key) => node.get("article", key),
     });
-    return serveApi(createStore(node));
+    return originOf(node);
   },
   connect: visitors,
 };

@@ -6,7 +6,8 @@ import { issueToken } from "../../../examples/realworld/credentials.ts";
 import type { Caller } from "../../lib/subject.ts";
 import { drawing, endpoints, times, tokenSecret, userId, type Request } from "./data.ts";
 
-const agent = new Agent({ keepAlive: true });
+/** Only an agent with a timeout closes an idle connection before the time that its server has announced. */
+const agent = new Agent({ keepAlive: true, timeout: 600_000 });
 const mix = Object.values(endpoints).flatMap(([percent, make]) => times(percent, () => make));
 /** A step that shares no factor with 100 spreads the endpoints, and keeps their shares exact. */
 const mixStep = 37;

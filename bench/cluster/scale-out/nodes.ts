@@ -1,8 +1,6 @@
 /** Nodes that each serve the RealWorld example and counters, and a client that loads them evenly. */
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, type Client } from "latticework/client";
-import { functions as siteFunctions } from "../../../examples/realworld/functions.ts";
-import { createStore } from "../../../examples/realworld/store.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import { eachIndex } from "../../lib/each-index.ts";
 import { keyCount, keyOf } from "../../lib/load.ts";
@@ -12,7 +10,7 @@ import type { Caller, Subject } from "../../lib/subject.ts";
 import { functionsWith, type Functions } from "../functions.ts";
 import { drawing } from "../realworld/data.ts";
 import { fillSite } from "../realworld/fill-site.ts";
-import { serveApi } from "../realworld/serve-api.ts";
+import { originOf, siteFunctions } from "../realworld/serve-api.ts";
 import { visitors } from "../realworld/visitors.ts";
 import type { Layout, Side } from "./layouts.ts";
 
@@ -51,7 +49,7 @@ export function nodesOf({ nodeCount, isDurable }: Layout, side: Side, smoke: boo
           return members.length === nodeCount && underReplicated.length === 0 && leadsEnough;
         });
       }
-      return `${node.address} ${await serveApi(createStore(node))}`;
+      return `${node.address} ${await originOf(node)}`;
     },
     async connect(servers) {
       const addresses = servers.map(addressesOf);
