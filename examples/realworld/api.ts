@@ -16,10 +16,12 @@ const popularTagCount = 20;
 
 /** Each request brings its store: `api.fetch(request, { store })`. */
 export function createApi(tokenSecret: string) {
-  const me = (c: Context) => userOfToken(tokenSecret, tokenOf(c)) ?? refuse(401, "please log in");
+  const me = (c: Context) =>
+    userOfToken(tokenSecret, tokenOf(c)) ??
+    refuse(401, "token", tokenOf(c) ? "is invalid" : "is missing");
   const viewer = (c: Context): Viewer => (tokenOf(c) === "" ? null : me(c));
   const allowOrigins = cors();
-  const tooLarge = () => refuse(413, "the request is too large");
+  const tooLarge = () => refuse(413, "body", "is too large");
   const limitBody = bodyLimit({ maxSize: requestBytesMax, onError: tooLarge });
 
   const api = new Hono<{ Bindings: { store: Store } }>().basePath("/api");
@@ -29,39 +31,43 @@ export function createApi(tokenSecret: string) {
     Number(c.req.header("content-length")) <= requestBytesMax ? next() : limitBody(c, next),
   );
   api.onError((error, c) => {
-    const [status, ...body] = explain(error);
-    return c.json({ errors: { body } }, status);
+    const [status, errors] = explain(error);
+    return c.json({ errors }, status);
   });
 
   api.post("/users", async (c) => {
     const { password, ...user } = (await bodyOf(c, inputs.registration)).user;
     const passwordHash = await hashPassword(password);
-    const account = await found(c.env.store.register({ ...user, passwordHash }));
+    const account = await found("user", c.env.store.register({ ...user, passwordHash }));
     return c.json(userOf(account, issueToken(tokenSecret, account.id)), 201);
   });
   api.post("/users/login", async (c) => {
     const { email, password } = (await bodyOf(c, inputs.login)).user;
     const account = await c.env.store.accountByEmail(email);
     const isRight = await isPassword(password, account?.passwordHash);
-    if (!account || !isRight) refuse(401, "wrong email or password");
+    if (!account || !isRight) refuse(401, "credentials", "invalid");
     return c.json(userOf(account, issueToken(tokenSecret, account.id)));
   });
   api.get("/user", async (c) =>
-    c.json(userOf(await found(c.env.store.account(me(c))), tokenOf(c))),
+    c.json(userOf(await found("user", c.env.store.account(me(c))), tokenOf(c))),
   );
   api.put("/user", async (c) => {
     const id = me(c);
     const { password, ...user } = (await bodyOf(c, inputs.settings)).user;
     const change = password ? { ...user, passwordHash: await hashPassword(password) } : user;
-    return c.json(userOf(await found(c.env.store.updateAccount(id, change)), tokenOf(c)));
+    return c.json(userOf(await found("user", c.env.store.updateAccount(id, change)), tokenOf(c)));
   });
 
   api.get("/profiles/:name", async (c) =>
-    c.json({ profile: await found(c.env.store.profile(viewer(c), c.req.param("name"))) }),
+    c.json({
+      profile: await found("profile", c.env.store.profile(viewer(c), c.req.param("name"))),
+    }),
   );
   api.on(["POST", "DELETE"], "/profiles/:name/follow", async (c) => {
     await c.env.store.follow(me(c), c.req.param("name"), c.req.method === "POST");
-    return c.json({ profile: await found(c.env.store.profile(me(c), c.req.param("name"))) });
+    return c.json({
+      profile: await found("profile", c.env.store.profile(me(c), c.req.param("name"))),
+    });
   });
 
   api.get("/articles", async (c) => {
@@ -81,13 +87,17 @@ export function createApi(tokenSecret: string) {
     );
   });
   api.get("/articles/:slug", async (c) =>
-    c.json({ article: await found(c.env.store.article(viewer(c), c.req.param("slug"))) }),
+    c.json({
+      article: await found("article", c.env.store.article(viewer(c), c.req.param("slug"))),
+    }),
   );
   api.put("/articles/:slug", async (c) => {
     const { author, updatedAt } = stampOf(me(c));
     const { article } = await bodyOf(c, inputs.edit);
     await c.env.store.edit(author, c.req.param("slug"), { ...article, updatedAt });
-    return c.json({ article: await found(c.env.store.article(author, c.req.param("slug"))) });
+    return c.json({
+      article: await found("article", c.env.store.article(author, c.req.param("slug"))),
+    });
   });
   api.delete("/articles/:slug", async (c) => {
     await c.env.store.remove(me(c), c.req.param("slug"));
@@ -95,15 +105,22 @@ export function createApi(tokenSecret: string) {
   });
   api.on(["POST", "DELETE"], "/articles/:slug/favorite", async (c) => {
     const on = c.req.method === "POST";
-    return c.json({ article: await found(c.env.store.favorite(me(c), c.req.param("slug"), on)) });
+    return c.json({
+      article: await found("article", c.env.store.favorite(me(c), c.req.param("slug"), on)),
+    });
   });
 
   api.get("/articles/:slug/comments", async (c) =>
-    c.json({ comments: await found(c.env.store.comments(viewer(c), c.req.param("slug"))) }),
+    c.json({
+      comments: await found("article", c.env.store.comments(viewer(c), c.req.param("slug"))),
+    }),
   );
   api.post("/articles/:slug/comments", async (c) => {
     const comment = { ...stampOf(me(c)), ...(await bodyOf(c, inputs.comment)).comment };
-    return c.json({ comment: await found(c.env.store.comment(c.req.param("slug"), comment)) });
+    return c.json(
+      { comment: await found("article", c.env.store.comment(c.req.param("slug"), comment)) },
+      201,
+    );
   });
   api.delete("/articles/:slug/comments/:id", async (c) => {
     const { slug, id } = c.req.param();
@@ -120,11 +137,11 @@ function tokenOf(c: Context): string {
 }
 
 async function bodyOf<T>(c: Context, schema: ZodType<T>): Promise<T> {
-  return schema.parse(await c.req.json().catch(() => refuse(422, "the body must be JSON")));
+  return schema.parse(await c.req.json().catch(() => refuse(422, "body", "must be JSON")));
 }
 
 function userOf({ email, username, bio, image }: Account, token: string) {
-  return { user: { email, username, bio, image, token } };
+  return { user: { email, username, bio: bio || null, image: image || null, token } };
 }
 
 function stampOf(author: string): Stamp {
@@ -138,30 +155,38 @@ function slugOf(title: string): string {
   return [...words, randomBytes(6).toString("hex")].join("-");
 }
 
-async function found<T>(result: Promise<T>): Promise<NonNullable<T>> {
-  return (await result) ?? refuse(404, "not found");
+async function found<T>(name: string, result: Promise<T>): Promise<NonNullable<T>> {
+  return (await result) ?? refuse(404, name, "not found");
 }
 
-function refuse(status: Status, message: string): never {
-  throw new HTTPException(status, { message });
+function refuse(status: Status, name: string, message: string): never {
+  throw new HTTPException(status, { message, cause: name });
 }
 
-const refusals: Partial<Record<ErrorCode, Status>> = {
-  permission_denied: 403,
-  not_found: 404,
-  too_large: 413,
-  already_exists: 422,
-  invalid_argument: 422,
+const refusals: Partial<Record<ErrorCode, [Status, string]>> = {
+  permission_denied: [403, "forbidden"],
+  not_found: [404, "not found"],
+  already_exists: [409, "has already been taken"],
+  too_large: [413, "is too large"],
+  invalid_argument: [422, "is invalid"],
 };
 
 /** Callers learn why they were refused. The details of any other failure go only to the log. */
-function explain(error: Error): [Status, ...messages: string[]] {
-  if (error instanceof HTTPException) return [error.status, error.message];
-  if (error instanceof ZodError)
-    return [422, ...error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`)];
-  const status = error instanceof LatticeError && refusals[error.code];
-  if (status) return [status, error.message];
-  if (error instanceof LatticeError && error.retryable) return [503, "please try again"];
+function explain(error: Error): [Status, errors: Record<string, string[]>] {
+  if (error instanceof HTTPException)
+    return [error.status, { [String(error.cause)]: [error.message] }];
+  if (error instanceof ZodError) {
+    const errors: Record<string, string[]> = {};
+    for (const { path, message } of error.issues)
+      (errors[path.findLast((step) => typeof step === "string") ?? "body"] ??= []).push(message);
+    return [422, errors];
+  }
+  if (error instanceof LatticeError) {
+    if (error.retryable) return [503, { server: ["is busy, please try again"] }];
+    const { name = "body" } = (error.data ?? {}) as { name?: string };
+    const refusal = refusals[error.code];
+    if (refusal) return [refusal[0], { [name]: [refusal[1]] }];
+  }
   console.error(error);
-  return [500, "something went wrong"];
+  return [500, { server: ["has failed"] }];
 }

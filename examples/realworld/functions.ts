@@ -35,7 +35,7 @@ const state = {
 type Vote = { me: string; on: boolean };
 type Reading = QueryContext<typeof state>;
 
-/** Articles and favorites are listed by the same values, which no edit changes. */
+/** Articles and favorites are listed by the same values. */
 const index = {
   createdAt: ({ head }: { head: { value: Head } }) => head.value.createdAt,
   author: ({ head }: { head: { value: Head } }) => head.value.author,
@@ -46,7 +46,7 @@ const index = {
 export const limit = 50;
 
 const published = <C extends Reading>(ctx: C): C["state"] =>
-  ctx.state.head.get("slug") ? ctx.state : ctx.fail("not_found", "no such article");
+  ctx.state.head.get("slug") ? ctx.state : ctx.fail("not_found", "not found", { name: "article" });
 const read = (ctx: Reading, me: Viewer) => ({ body: ctx.state.body.value, ...preview(ctx, me) });
 
 function preview(ctx: Reading, me: Viewer) {
@@ -54,9 +54,11 @@ function preview(ctx: Reading, me: Viewer) {
   return { favorited: me !== null && fans.has(me), favoritesCount: fans.size, ...head.value };
 }
 
-function owned<T extends Stamp>(ctx: Reading, it: T | undefined, me: string): T {
-  if (!it?.author) ctx.fail("not_found", "not found");
-  return it.author === me ? it : ctx.fail("permission_denied", "only the author may do that");
+function owned<T extends Stamp>(ctx: Reading, name: string, it: T | undefined, me: string): T {
+  if (!it?.author) ctx.fail("not_found", "not found", { name });
+  return it.author === me
+    ? it
+    : ctx.fail("permission_denied", "only the author may do that", { name });
 }
 
 /** The key of an article is `{slug}`. The braces let it share transactions with its favorites. */
@@ -65,19 +67,25 @@ export const article = defineFunction({
   index,
   handlers: {
     publish(ctx, { body, ...head }: Article) {
-      if (ctx.state.head.get("slug")) ctx.fail("already_exists", "the slug is taken");
+      if (ctx.state.head.get("slug")) ctx.fail("already_exists", "taken", { name: "slug" });
       ctx.state.head.update(head);
       ctx.state.body.set(body);
       return read(ctx, head.author);
     },
     edit(ctx, { me, body, ...change }: Edit & { me: string }) {
-      owned(ctx, ctx.state.head.value, me);
+      owned(ctx, "article", ctx.state.head.value, me);
       ctx.state.head.update(change);
       if (body !== undefined) ctx.state.body.set(body);
     },
+    /** Copies the tags to the favorites of some fans after `gt`. Returns the last fan if more may follow. */
+    retag(ctx, gt: string) {
+      const fans = ctx.state.fans.range({ gt, limit });
+      for (const [fan] of fans) setFavorite(ctx, { me: fan, on: true });
+      return fans[limit - 1]?.[0] ?? null;
+    },
     /** Deletes some favorites, and with the last of them the article. Returns how many remain. */
     remove(ctx, me: string) {
-      owned(ctx, ctx.state.head.value, me);
+      owned(ctx, "article", ctx.state.head.value, me);
       for (const [fan] of ctx.state.fans.range({ limit })) setFavorite(ctx, { me: fan, on: false });
       if (ctx.state.fans.size === 0) ctx.delete();
       return ctx.state.fans.size;
@@ -90,7 +98,7 @@ export const article = defineFunction({
       return comment;
     },
     removeComment: (ctx, { me, id }: { me: string; id: number }) =>
-      ctx.state.comments.delete(owned(ctx, ctx.state.comments.get(id), me).id),
+      ctx.state.comments.delete(owned(ctx, "comment", published(ctx).comments.get(id), me).id),
   },
   queries: {
     // A list leaves out an article that has just been deleted.

@@ -2,14 +2,21 @@
 
 export type Registration = { username: string; email: string; passwordHash: string };
 export type Account = Registration & { id: string; bio: string; image: string };
-export type Profile = { username: string; bio: string; image: string; following: boolean };
+export type Profile = {
+  username: string;
+  bio: string | null;
+  image: string | null;
+  following: boolean;
+};
 
 /** Who wrote something, as a user's id, and when, in ISO 8601. */
 export type Stamp = { author: string; createdAt: string; updatedAt: string };
 /** An article without its body, which lists leave out. */
 export type Head = Stamp & { slug: string; title: string; description: string; tagList: string[] };
 export type Article = Head & { body: string };
-export type Edit = { title?: string; description?: string; body?: string; updatedAt: string };
+export type Edit = Partial<Pick<Article, "title" | "description" | "body" | "tagList">> & {
+  updatedAt: string;
+};
 export type Favorites = { favorited: boolean; favoritesCount: number };
 export type Comment = Stamp & { id: number; body: string };
 
@@ -24,7 +31,10 @@ export type Viewer = string | null;
 /** The result is `null` or `undefined` if there is no such thing. */
 type Found<T> = Promise<T | null | undefined>;
 
-/** A store refuses with a `LatticeError`: `not_found`, `already_exists` or `permission_denied`. */
+/**
+ * A store refuses with a `LatticeError`: `not_found`, `already_exists` or `permission_denied`. Its
+ * `data.name` says what is missing, taken or forbidden, such as "article" or "email".
+ */
 export interface Store {
   register(registration: Registration): Found<Account>;
   updateAccount(me: string, change: Partial<Account>): Found<Account>;

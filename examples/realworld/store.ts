@@ -15,7 +15,8 @@ export function createStore(ctx: NodeClient): Store {
     const ids = items.map(({ author }) => author);
     const follows = me ? await userAt(me).follows(ids) : [];
     return (await ctx.queryMany(user, ids, "account")).map(({ username, bio, image }, i) => {
-      return { ...items[i]!, author: { username, bio, image, following: follows[i] ?? false } };
+      const author = { username, bio: bio || null, image: image || null, following: !!follows[i] };
+      return { ...items[i]!, author };
     });
   }
   const one = async <T extends { author: string }>(me: Viewer, item: T) =>
@@ -53,7 +54,11 @@ export function createStore(ctx: NodeClient): Store {
     feed: async (me, paging) => page(me, { author: { in: await userAt(me).followed() } }, paging),
     article: async (me, slug) => one(me, await articleAt(slug).read(me)),
     publish: async (it) => one(it.author, await articleAt(it.slug).publish(it)),
-    edit: (me, slug, edit) => articleAt(slug).edit({ me, ...edit }),
+    async edit(me, slug, edit) {
+      await articleAt(slug).edit({ me, ...edit });
+      for (let fan = edit.tagList ? "" : null; fan !== null;)
+        fan = await articleAt(slug).retag(fan);
+    },
     async remove(me, slug) {
       while ((await articleAt(slug).remove(me)) > 0);
     },

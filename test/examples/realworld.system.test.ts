@@ -119,7 +119,7 @@ test("only the right password gives a token, and only a signed, unexpired token 
   const wrong = { user: { ...user, password: "another" } };
   assert.equal((await visitor("POST", "/users/login", wrong)).status, 401);
   const { token } = (await visitor("POST", "/users/login", { user })).user;
-  const shown = { username: "ann", email: "ann@example.org", bio: "", image: "", token };
+  const shown = { username: "ann", email: "ann@example.org", bio: null, image: null, token };
   assert.deepEqual((await withToken(token)("GET", "/user")).user, shown);
 
   const key = Buffer.from(secret);
@@ -132,7 +132,7 @@ test("only the right password gives a token, and only a signed, unexpired token 
 
 test("a name is taken until its user chooses another", async () => {
   const [bob, cy] = [await member("bob"), await member("cy")];
-  assert.equal((await cy("PUT", "/user", { user: { username: "bob" } })).status, 422);
+  assert.equal((await cy("PUT", "/user", { user: { username: "bob" } })).status, 409);
   await bob("PUT", "/user", { user: { username: "robert" } });
   assert.equal((await cy("PUT", "/user", { user: { username: "bob" } })).status, 200);
   assert.equal((await visitor("GET", "/profiles/cy")).status, 404);
@@ -158,7 +158,7 @@ test("lists follow tags, authors, favorites and edits, which only authors may ma
   assert.deepEqual(await titles("?author=nobody"), []);
 });
 
-test("an article outgrows one transaction and one result, and is deleted whole", async () => {
+test("an article outgrows one transaction and one result, and is retagged and deleted whole", async () => {
   const flo = await member("flo");
   const route = await publish(flo, "popular");
   const count = 2 * limit + 1;
@@ -169,8 +169,9 @@ test("an article outgrows one transaction and one result, and is deleted whole",
   }
   assert.equal((await visitor("GET", `${route}/comments`)).comments.length, count);
   const favoriteCount = async (n: number) =>
-    (await visitor("GET", `/articles?favorited=fan${n}`)).articlesCount;
-  assert.equal(await favoriteCount(0), 1);
+    (await visitor("GET", `/articles?favorited=fan${n}&tag=new`)).articlesCount;
+  await flo("PUT", route, { article: { tagList: ["new"] } });
+  for (let n = 0; n < count; n++) assert.equal(await favoriteCount(n), 1);
   assert.equal((await flo("DELETE", route)).status, 204);
   assert.equal((await flo("POST", `${route}/favorite`)).status, 404);
   for (let n = 0; n < count; n++) assert.equal(await favoriteCount(n), 0);

@@ -1,4 +1,4 @@
-/** The store of `examples/realworld` on PostgreSQL. Each operation is one prepared statement. */
+/** The store of `examples/realworld` on PostgreSQL. Each operation is one prepared statement, except an edit of tags. */
 import { LatticeError } from "latticework";
 import { DatabaseError, type Pool } from "pg";
 import type { Comment, List, Paging, Shown, Store } from "../../../examples/realworld/model.ts";
@@ -29,7 +29,7 @@ export const schema = `
 
 // In every statement that has them, $1 is the caller and $2 the slug.
 const account = `id::text, username, email, hash as "passwordHash", bio, image`;
-const profiles = `select username, bio, image,
+const profiles = `select username, nullif(bio, '') as bio, nullif(image, '') as image,
   exists (select from follows where fan = $1 and author = users.id) as following from users`;
 const iso = (time: string) => `to_char(${time} at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.MSZ')`;
 const stamp = (updated: string) => `${iso("created")} "createdAt", ${iso(updated)} "updatedAt",
@@ -56,7 +56,10 @@ export function createSqlStore(pool: Pool): Store {
       return (await pool.query({ name: names.get(text)!, text, values })).rows[0] as T;
     } catch (error) {
       const isTaken = error instanceof DatabaseError && error.code === uniqueViolation;
-      throw isTaken ? new LatticeError("already_exists", "the name or address is taken") : error;
+      if (!isTaken) throw error;
+      throw new LatticeError("already_exists", "taken", {
+        data: { name: error.constraint?.split("_")[1] },
+      });
     }
   }
 
@@ -64,8 +67,9 @@ export function createSqlStore(pool: Pool): Store {
     const sql = `with changed as (${change} where ${where} and author = $1)
       select author = $1 as own from ${table} where ${where}`;
     const found = await row<{ own: boolean }>(sql, ...values);
-    if (!found) throw new LatticeError("not_found", "not found");
-    if (!found.own) throw new LatticeError("permission_denied", "only the author may do that");
+    const data = { name: table.slice(0, -1) };
+    if (!found) throw new LatticeError("not_found", "not found", { data });
+    if (!found.own) throw new LatticeError("permission_denied", "not the author", { data });
   }
 
   function page(me: string | null, from: string, { limit, offset }: Paging, values: string[] = []) {
@@ -113,11 +117,15 @@ export function createSqlStore(pool: Pool): Store {
         select ${preview}, body from it`;
       return row(sql, author, slug, createdAt, title, description, tagList, body);
     },
-    edit(me, slug, { updatedAt, title, description, body }) {
+    async edit(me, slug, { updatedAt, title, description, body, tagList }) {
       const sql = `update articles set updated = $3, title = coalesce($4, title),
-        description = coalesce($5, description), body = coalesce($6, body)`;
-      const values = [me, slug, updatedAt, title, description, body];
-      return changeOwn(sql, "articles", "slug = $2", values);
+        description = coalesce($5, description), body = coalesce($6, body), tags = coalesce($7, tags)`;
+      const values = [me, slug, updatedAt, title, description, body, tagList];
+      await changeOwn(sql, "articles", "slug = $2", values);
+      const retag = `with it as (select * from articles where slug = $1),
+        old as (delete from taggings using it where taggings.id = it.id and tag <> all (tags))
+        insert into taggings select id, unnest(tags), created from it on conflict do nothing`;
+      if (tagList) await row(retag, slug);
     },
     remove: (me, slug) => changeOwn("delete from articles", "articles", "slug = $2", [me, slug]),
     favorite(me, slug, on) {
