@@ -14,6 +14,7 @@ import { residentBench } from "./cluster/resident/bench.ts";
 import { idleBench } from "./cluster/idle/bench.ts";
 import { liveListsBench } from "./cluster/live-lists/bench.ts";
 import { realworldBench } from "./cluster/realworld/bench.ts";
+import { routesBench } from "./cluster/routes/bench.ts";
 import { coldReadsName, storedKeysBench } from "./cluster/stored-keys/bench.ts";
 import { tablesBench } from "./cluster/tables-bench.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
@@ -203,6 +204,11 @@ async function moreTargets(bench: ClusterBench, options: BenchArguments) {
       return (await import("./cluster/idle/targets.ts")).measureIdle(options, smoke);
     case residentBench.name:
       return (await import("./cluster/resident/targets.ts")).measureResident(smoke);
+    case routesBench.name:
+      return (await import("./cluster/routes/targets.ts")).measureRoutes(
+        smoke,
+        options.repetitions,
+      );
     case everydayBench.name:
       return (await import("./cluster/everyday/targets.ts")).measureEveryday(options);
     default:

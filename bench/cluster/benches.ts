@@ -20,6 +20,7 @@ import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { realworldBench } from "./realworld/bench.ts";
 import { residentBench } from "./resident/bench.ts";
+import { routesBench } from "./routes/bench.ts";
 import { scaleOutBenches } from "./scale-out/bench.ts";
 import { signInBench } from "./sign-in-bench.ts";
 import { specimensBench } from "./specimens-bench.ts";
@@ -473,6 +474,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   coldKeysBench,
   bucketBench,
   realworldBench,
+  routesBench,
   ...scaleOutBenches,
   {
     name: "processes",

@@ -135,6 +135,13 @@ test("signing in is measured in its smoke size", () => {
   assert.match(stdout, /checking a session among 100,000 users.* (met|missed)$/m);
 });
 
+test("routes are compared with a web server in the smoke size", () => {
+  const { status, stdout, stderr } = bench("routes", ...smallest);
+  assert.equal(status, 0, stderr);
+  assert.match(stdout, /POST to a route .*\n.*node-server .*\n.*ratio.* (met|missed)$/m);
+  assert.match(stdout, /slow reader downloads 20 MB +\d/);
+});
+
 test("live lists are measured in their smoke size", () => {
   const { stdout } = bench("live-lists", ...smallest);
   assert.match(stdout, /query, .* until a write shows .* (met|missed)$/m);
