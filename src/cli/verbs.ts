@@ -374,7 +374,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Run new code on all nodes, without a restart",
     details:
-      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, one node tries it, and every node loads it before any switches. The nodes must run with --accept-deploys, and keep the auth of their start file. Its migrate, index and schemas are first tried on all keys, and it is refused if they fail on a key, or would damage one, where the running code does not. Exits with code 5 if a node does not run the code yet.",
+      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, one node tries it, and every node loads it before any switches. The nodes must run with --accept-deploys. They switch to the file's auth too, if it exports one. Its migrate, index and schemas are first tried on all keys, and it is refused if they fail on a key, or would damage one, where the running code does not. Exits with code 5 if a node does not run the code yet.",
     options: [
       anyNode,
       {
