@@ -7,16 +7,30 @@ import type { Timers } from "../platform/platform.ts";
 import type { HttpHandler } from "../transport/http.ts";
 
 export function batchingCalls(answer: HttpHandler, timers: Pick<Timers, "afterPoll">): HttpHandler {
-  let polled: Promise<void> | undefined;
+  const batches = new Batches(timers);
   return (request) => {
-    if (!request.target.startsWith("/fn/")) return answer(request);
-    if (polled !== undefined) return polled.then(() => answer(request));
-    polled = new Promise((resolve) => {
-      timers.afterPoll(() => {
-        polled = undefined;
+    const polled = request.target.startsWith("/fn/") ? batches.join() : undefined;
+    return polled?.then(() => answer(request)) ?? answer(request);
+  };
+}
+
+export class Batches {
+  readonly #timers: Pick<Timers, "afterPoll">;
+  #polled: Promise<void> | undefined;
+
+  constructor(timers: Pick<Timers, "afterPoll">) {
+    this.#timers = timers;
+  }
+
+  /** Returns what a request has to wait for, unless it is the first of its poll. */
+  join(): Promise<void> | undefined {
+    if (this.#polled !== undefined) return this.#polled;
+    this.#polled = new Promise((resolve) => {
+      this.#timers.afterPoll(() => {
+        this.#polled = undefined;
         resolve();
       });
     });
-    return answer(request);
-  };
+    return undefined;
+  }
 }

@@ -17,7 +17,7 @@ import { demand, principalOf, type AdmittedRequest } from "./authorization.ts";
 import { answerAdmin, permissionFor } from "./admin/admin-route.ts";
 import { answerExports } from "./admin/forwarded-export.ts";
 import { offersProof, provenPrincipal } from "./admin/secret-proof.ts";
-import { batchingCalls } from "./call-batches.ts";
+import { Batches, batchingCalls } from "./call-batches.ts";
 import { answerCall } from "./call-route.ts";
 import { answerClient } from "./client-route.ts";
 import { AbandonedCallLimiter } from "./abandoned-call-limiter.ts";
@@ -46,6 +46,7 @@ export class Gateway {
   #answerPassedOn: HttpHandler;
   readonly #yjs: YjsRoute;
   readonly #webhooks = new WebhookRoute();
+  readonly #batches: Batches;
   readonly #passed = new PassedRequests();
   #application: ApplicationRoutes | undefined;
   #node: LatticeNode | undefined;
@@ -54,6 +55,7 @@ export class Gateway {
 
   constructor(platform: Platform) {
     this.#platform = platform;
+    this.#batches = new Batches(platform.timers);
     this.router = new Router((error) => {
       platform.logger.error("a defect: a request could not be answered", { error });
     });
@@ -123,10 +125,16 @@ export class Gateway {
   /** The application's routes. Until the node knows its code, any path may be one of theirs. */
   readonly routes: PortRoutes = {
     takes: (target) => (this.#hasRoutes ?? true) && !this.#isOwn(target),
-    answer: (request, remoteAddress) =>
-      this.#application?.answer(request, remoteAddress) ?? Promise.resolve(unavailable()),
+    answer: (request, remoteAddress) => {
+      const answer = (): Promise<Response> => this.#answerRoute(request, remoteAddress);
+      return this.#batches.join()?.then(answer) ?? answer();
+    },
     failed: (error) => this.#platform.logger.error("the response of a route failed", { error }),
   };
+
+  #answerRoute(request: Request, remoteAddress: string): Promise<Response> {
+    return this.#application?.answer(request, remoteAddress) ?? Promise.resolve(unavailable());
+  }
 
   get #hasRoutes(): boolean | undefined {
     const registry = this.#node?.registry;
@@ -163,7 +171,7 @@ export class Gateway {
     const { pathname } = new URL(request.url);
     const path = this.#hasRoutes === true ? pathname : this.#routed(pathname);
     if (!this.routes.takes(path)) return answerFetch(this.#answerPassedOn, request, path);
-    return this.#passed.answer(request, (own) => this.routes.answer(own, ""));
+    return this.#passed.answer(request, (own) => this.#answerRoute(own, ""));
   };
 
   /**
