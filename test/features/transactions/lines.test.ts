@@ -275,3 +275,26 @@ test("the payers of a hot payee store the intents, and their transactions share 
   }
   seats.assertNoDefects();
 });
+
+test("a payee is asked to decide only once the intent of its payer is safe", async () => {
+  const { run, time, node, stopHolding, call, pay, ...seats } = await openHeld();
+  stopHolding();
+  const { shares } = coordinatorOf(node("a")).commitment;
+  const prepare = shares.prepare.bind(shares);
+  const safe = new Set<string>();
+  shares.prepare = (share, decider, onStored) =>
+    prepare(share, decider, {
+      isUnattended: false,
+      confirmed: (end) =>
+        void time.sleep(20).then(() => (safe.add(share.attempt), onStored.confirmed(end))),
+    });
+  const wereSafe: boolean[] = [];
+  intercept(node("a"), (step, send) => {
+    if (step.type === "decide") wereSafe.push(safe.has(step.attempt));
+    send();
+  });
+  await run(
+    Promise.all(Array.from({ length: 10 }, (_, at) => call(pay, seats.keyOn("a", `p${at}-`)))),
+  );
+  assert.deepEqual(new Set(wereSafe), new Set([true]));
+});
