@@ -14,7 +14,7 @@ import { webhookOf, type WebhookDefinition } from "./webhook.ts";
 
 /**
  * The `ctx` of a route: a trusted client inside the node, which needs no grants and may call internal
- * handlers. It stays usable while the response streams, and its watches end when the client leaves.
+ * handlers. It stays usable while the response streams, and its watches end with the response.
  */
 export interface RouteContext extends NodeClient {
   /**

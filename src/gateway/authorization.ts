@@ -1,8 +1,10 @@
 /** Authenticates and authorizes HTTP requests. */
 import { nodeAuthorizationHeader } from "../model/address-login.ts";
+import { noop } from "../model/empty.ts";
 import { LatticeError } from "../model/error.ts";
 import { denial, isGranted, type Permission, type Principal } from "../model/principal.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
+import type { Timer } from "../platform/platform.ts";
 import { anybody, type Access, type Credentials } from "../runtime/clients/access.ts";
 import { StandingLogin } from "../runtime/clients/standing-login.ts";
 import type { HttpRequest } from "../transport/http.ts";
@@ -38,28 +40,36 @@ const timerMsMax = 2 ** 31 - 1;
 /**
  * Ends a stream when its reader must present its credentials anew: when they expire, or when `auth`
  * no longer answers as it did.
- * @param credentials is absent for a principal that the application has made up
  * @returns a function to call when the stream has ended
  */
 export function endWithLogin(
-  { access, parts }: LatticeNode,
-  credentials: Credentials | undefined,
+  node: LatticeNode,
+  credentials: Credentials,
   principal: Principal,
   ended: (error: LatticeError) => void,
 ): () => void {
+  const { access, parts } = node;
+  if (access.isOpen) return noop;
+  const { timers } = parts.foundation.platform;
+  const standing = new StandingLogin({ access, timers, credentials, principal, ended });
+  const expiry = atExpiry(node, principal, ended);
+  return () => {
+    standing.stop();
+    expiry?.cancel();
+  };
+}
+
+/** Sets a timer for the moment at which a principal expires, if it does. */
+export function atExpiry(
+  { parts }: LatticeNode,
+  principal: Principal,
+  ended: (error: LatticeError) => void,
+): Timer | undefined {
   const { clock, timers } = parts.foundation.platform;
-  const standing =
-    credentials && !access.isOpen
-      ? new StandingLogin({ access, timers, credentials, principal, ended })
-      : undefined;
   const leftMs = Math.max(0, (principal.expiresAt ?? Infinity) - clock.wallNow());
   const expire = (): void =>
     ended(new LatticeError("unauthenticated", "your credentials have expired"));
-  const expiry = leftMs > timerMsMax ? undefined : timers.after(leftMs, expire);
-  return () => {
-    standing?.stop();
-    expiry?.cancel();
-  };
+  return leftMs > timerMsMax ? undefined : timers.after(leftMs, expire);
 }
 
 export function tokenIn(headers: HttpRequest["headers"]): string | undefined {

@@ -41,13 +41,13 @@ import { YjsRoute } from "./yjs/yjs-route.ts";
 
 export class Gateway {
   readonly router: Router;
+  readonly routes: PortRoutes;
   readonly #platform: Platform;
   readonly #answerPages: HttpHandler;
   #answerPassedOn: HttpHandler;
   readonly #yjs: YjsRoute;
   readonly #webhooks = new WebhookRoute();
-  readonly #batches: Batches;
-  readonly #passed = new PassedRequests();
+  readonly #passed: PassedRequests;
   #application: ApplicationRoutes | undefined;
   #node: LatticeNode | undefined;
   /** The node, while it waits for others before `open`. */
@@ -55,7 +55,19 @@ export class Gateway {
 
   constructor(platform: Platform) {
     this.#platform = platform;
-    this.#batches = new Batches(platform.timers);
+    const batches = new Batches(platform.timers);
+    const failed = (error: unknown): void =>
+      platform.logger.error("the response of a route failed", { error });
+    this.#passed = new PassedRequests({ answer: this.#answerRoute, failed });
+    this.routes = {
+      // Until the node knows its code, any path may be one of the application's.
+      takes: (target) => (this.#hasRoutes ?? true) && !this.#isOwn(target),
+      answer: (request, sender) =>
+        batches.join()?.then(() => this.#answerRoute(request, sender)) ??
+        this.#answerRoute(request, sender),
+      failed,
+      timers: platform.timers,
+    };
     this.router = new Router((error) => {
       platform.logger.error("a defect: a request could not be answered", { error });
     });
@@ -122,19 +134,8 @@ export class Gateway {
     answerExports(node);
   }
 
-  /** The application's routes. Until the node knows its code, any path may be one of theirs. */
-  readonly routes: PortRoutes = {
-    takes: (target) => (this.#hasRoutes ?? true) && !this.#isOwn(target),
-    answer: (request, remoteAddress) => {
-      const answer = (): Promise<Response> => this.#answerRoute(request, remoteAddress);
-      return this.#batches.join()?.then(answer) ?? answer();
-    },
-    failed: (error) => this.#platform.logger.error("the response of a route failed", { error }),
-  };
-
-  #answerRoute(request: Request, remoteAddress: string): Promise<Response> {
-    return this.#application?.answer(request, remoteAddress) ?? Promise.resolve(unavailable());
-  }
+  readonly #answerRoute: PortRoutes["answer"] = (request, sender) =>
+    this.#application?.answer(request, sender) ?? Promise.resolve(unavailable());
 
   get #hasRoutes(): boolean | undefined {
     const registry = this.#node?.registry;
@@ -171,7 +172,7 @@ export class Gateway {
     const { pathname } = new URL(request.url);
     const path = this.#hasRoutes === true ? pathname : this.#routed(pathname);
     if (!this.routes.takes(path)) return answerFetch(this.#answerPassedOn, request, path);
-    return this.#passed.answer(request, (own) => this.#answerRoute(own, ""));
+    return this.#passed.answer(request);
   };
 
   /**

@@ -59,10 +59,11 @@ export function acceptRequestRuns(node: LatticeNode): void {
 }
 
 /** @throws LatticeError with which the turn has failed */
-export function runRequest<T>({ parts }: LatticeNode, run: RequestRun<T>): Promise<T> {
+export function runRequest<T>({ parts, isClosing }: LatticeNode, run: RequestRun<T>): Promise<T> {
   const { functionName, operation, principal, traceparent, body = noBytes } = run;
   const job = new Job(run);
   return new Promise((resolve, reject) => {
+    if (isClosing) throw new LatticeError("unavailable", "this node is leaving: try again");
     const request = ownTurn({
       // The runtime needs a key for every turn, although these store nothing.
       address: parts.addresses.of(functionName, operation.slice(1, -1)),

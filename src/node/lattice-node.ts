@@ -123,6 +123,8 @@ export interface NodeSession {
 }
 
 export class LatticeNode {
+  /** Whether the node only finishes its work before it stops. Routes and webhooks then begin no more. */
+  isClosing = false;
   #settings: NodeSettings;
   readonly #feed = new EventFeed();
   #parts: NodeParts;
@@ -540,7 +542,9 @@ export class LatticeNode {
     partitions.waitsForTargetsUntil = clock.now() + targetsShare * settings.leaveBudgetMs;
     let end: Awaited<ReturnType<Keeper["close"]>> | undefined;
     do {
+      this.isClosing = false;
       await this.#handOver(until);
+      this.isClosing = true;
       if (!this.#isShutDown) await this.#finishWork(until);
       end = this.#isLast || this.#servesNothing ? await hooks.keeper?.close(until) : undefined;
     } while (end === "stay");

@@ -133,7 +133,7 @@ export interface Runtime extends TurnServices {
    */
   readonly ownToken: string;
   /** Decides which `auth` authenticates this node's clients. */
-  readonly access: Pick<Access, "isOpen" | "use" | "withhold" | "lockoutOf">;
+  readonly access: Pick<Access, "isOpen" | "use" | "useForOperators" | "withhold" | "lockoutOf">;
   readonly operations: Pick<Operations, "get" | "isForClients" | "authorize">;
   readonly hooks: Pick<
     HookLists,

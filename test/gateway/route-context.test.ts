@@ -143,10 +143,11 @@ test("as a user, a route may do only what that user's client may", async () => {
   assert.equal(await run((ctx) => ctx.as(undefined as never)), "invalid_argument");
 });
 
-test("a user's watch in a route ends with the login", async () => {
+test("a user's watches and calls in a route end with the login", async () => {
   const { cluster, fetch } = await open();
+  let user!: ReturnType<RouteContext["as"]>;
   const response = await fetch(async (ctx, request) => {
-    const user = ctx.as((await ctx.authenticate(request))!);
+    user = ctx.as((await ctx.authenticate(request))!);
     return new Response(
       ReadableStream.from(user.get(note, "ann/1").watch("read")).pipeThrough(
         new TextEncoderStream(),
@@ -158,6 +159,7 @@ test("a user's watch in a route ends with the login", async () => {
   await cluster.client.get("note", "t1").write("");
   await cluster.time.sleep(61_000);
   await assert.rejects(reader.read(), { code: "unauthenticated" });
+  await assert.rejects(user.get(note, "ann/1").write("x"), { code: "unauthenticated" });
 });
 
 test("auth reads the cluster, but changes and watches nothing", async () => {

@@ -157,6 +157,10 @@ test("with auth, routes get every origin, and authenticate ignores the cookies o
   assert.equal(await as({}), "GET ann");
   assert.equal(await as({ origin: "https://app.example" }), "GET ann");
   assert.equal(await as(foreign), "GET undefined");
+  const embedded = { "sec-fetch-site": "cross-site", "sec-fetch-dest": "image" };
+  assert.equal(await as(embedded), "GET undefined");
+  assert.equal(await as({ ...embedded, referer: "https://app.example/page" }), "GET ann");
+  assert.equal(await as({ ...embedded, "sec-fetch-dest": "document" }), "GET ann");
   assert.equal(await as({ ...foreign, authorization: "Bearer bob" }), "GET bob");
   for (const origin of [foreign.origin, "https://app.example"]) {
     const headers = { origin, "access-control-request-method": "PUT" };
@@ -183,6 +187,60 @@ test("bodies stream in both directions, also after the deadline", async () => {
   await new Promise((resolve) => setTimeout(resolve, 300));
   sent.end("two");
   assert.equal(String(await once(response, "data")), "two");
+});
+
+test("a route that has answered gets the whole body or an error, but never a part", async () => {
+  const reads: Promise<string>[] = [];
+  let late!: Request;
+  await using site = await serve((request) => {
+    if (request.url.endsWith("/late")) late = request;
+    else reads.push(request.text());
+    return new Response(null, { status: 202 });
+  });
+  for (const path of ["/early", "/late"]) {
+    const sent = httpRequest(site.url + path, { method: "PUT", headers: { "content-length": 6 } });
+    sent.write("one");
+    await once(sent, "response");
+    await once(sent.end("two"), "finish");
+  }
+  assert.equal(await reads[0], "onetwo");
+  await assert.rejects(late.text(), TypeError);
+});
+
+test("a stream that is silent sends its headers, and the watches of a HEAD end with it", async () => {
+  const ends: string[] = [];
+  await using site = await serve((request, ctx) => {
+    void Array.fromAsync(ctx.get(counter, "a").watch()).then(() => ends.push(request.method));
+    return new Response(new ReadableStream());
+  });
+  await site.ask("/", { method: "HEAD" });
+  await site.node.fetch(new Request(site.url, { method: "HEAD" }));
+  await (await site.ask("/")).body!.cancel();
+  await until("the watches have ended", patienceMs, () => ends.length === 3);
+});
+
+test("a body that throws is logged, and fails its reader", async () => {
+  const pull = () => Promise.reject(new Error("broken body"));
+  await using site = await serve(() => new Response(new ReadableStream({ pull })));
+  await assert.rejects(site.text("/"));
+  await assert.rejects((await site.node.fetch(new Request(site.url))).text());
+  assert.equal(site.errors.filter((line) => line.includes("broken body")).length, 2);
+});
+
+test("a node that leaves lets a route finish, and refuses new requests meanwhile", async () => {
+  const [begun, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  await using site = await serve(async (request, ctx) => {
+    if (request.method === "GET") return new Response();
+    begun.resolve();
+    await mayEnd.promise;
+    return Response.json(await ctx.get(counter, "a").add());
+  });
+  const running = site.text("/", { method: "POST" });
+  await begun.promise;
+  void site.node.leave();
+  await until("requests are refused", patienceMs, async () => (await site.ask("/")).status === 503);
+  mayEnd.resolve();
+  assert.equal(await running, "1");
 });
 
 test("a body is produced only as fast as it is read", async () => {

@@ -21,6 +21,10 @@ const files = {
   "functions.mjs": admitting(["ops", "leaked"]),
   "fixed.mjs": admitting(["ops"]),
   "other.mjs": admitting(["other"]),
+  "blind.mjs": code(
+    '"hi"',
+    `export const auth = () => ({ id: "ops", grants: [{ may: "deploy" }] });`,
+  ),
   "plain.mjs": code('"hi"'),
   "reading.mjs": `import { defineFunction } from "latticework";
     export const staff = defineFunction({ queries: { has: () => true } });
@@ -78,6 +82,7 @@ describe("deployed auth", { concurrency: 2 }, () => {
     const { run, deploy } = commandsOf(project, node);
     assert.match((await deploy("other.mjs", "--check")).stderr, /lock you out: it refuses/);
     assert.match((await deploy("other.mjs")).stderr, /lock you out: it refuses/);
+    assert.match((await deploy("blind.mjs")).stderr, /lock you out: .* the grant observe/);
     assert.match((await deploy("reading.mjs")).stderr, /lock you out: it cannot check/);
     assert.equal(await statusFor(node, "ops"), 200);
     assert.equal((await deploy("other.mjs", "--force")).how, 0);
@@ -146,6 +151,17 @@ describe("deployed auth", { concurrency: 2 }, () => {
       "the backup's auth is in force",
       patienceMs,
       async () => (await statusFor(fresh, "ops")) === 401,
+    );
+    project.write("functions.mjs", files["plain.mjs"]);
+    const open = await project.start("--accept-deploys");
+    const { run } = commandsOf(project, open);
+    assert.match(
+      (await run(["state", "restore", "saved"])).stderr,
+      /restored, but .* exports auth/,
+    );
+    assert.equal(
+      (await fetch(httpOf(open, "fn/greeter/k1/greet"), { method: "POST" })).status,
+      503,
     );
   });
 });

@@ -2,7 +2,9 @@
  * Restores a consistent backup in two passes, as described in
  * `features/backup/README.md`.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
+import type { Operator } from "../operate/operator.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Backup } from "./backup-file.ts";
 import type { Cluster } from "./cluster.ts";
@@ -25,12 +27,16 @@ export interface Restored {
   readonly leftOut: number;
   /** Whether the restore completed. If not, the remaining keys need a run with `--resume`. */
   readonly isFinished: boolean;
+  /** Why a node does not run the backup's code, if one does not. */
+  readonly codeProblem?: string | undefined;
 }
 
 /**
  * Error codes that mean a backup line itself is at fault, so resuming the restore would not help.
  */
 const badLineCodes = new Set(["invalid_argument", "incompatible", "internal"]);
+const switchMsMax = 30_000;
+const switchLookMs = 100;
 
 /**
  * Restores a consistent backup in passes. Invalid lines are reported and skipped. If a valid line
@@ -41,9 +47,14 @@ export async function restoreCut(restoring: Restoring): Promise<Restored> {
   const plan = await planOf(restoring.backup);
   const passes = new Passes(restoring, plan);
   await passes.run();
-  await passes.switchCode();
+  const codeProblem = await passes.switchCode();
   const { written, isStopped } = passes;
-  return { written, leftOut: restoring.withCode ? 0 : plan.codeCount, isFinished: !isStopped };
+  return {
+    written,
+    leftOut: restoring.withCode ? 0 : plan.codeCount,
+    isFinished: !isStopped,
+    codeProblem,
+  };
 }
 
 class Passes {
@@ -73,18 +84,25 @@ class Passes {
     await this.#pass("fill", isActive, first.line);
   }
 
-  /** The backup's code comes with its own `auth`, which may refuse this command, so it begins to run last. */
-  async switchCode(): Promise<void> {
+  /**
+   * The backup's code comes with its own `auth`, which may refuse this command, so it begins to run last.
+   * @returns why a node does not run that code, if it says so
+   */
+  async switchCode(): Promise<string | undefined> {
     const { history } = this.#plan;
     const { withCode, terminal, cluster } = this.#restoring;
-    if (history === undefined || !withCode || this.isStopped) return;
+    if (history === undefined || !withCode || this.isStopped) return undefined;
     await this.#writeOne("reserve", history);
     terminal.comment(
       "The backup also brings back its deployed code, with the auth that it exports: tokens that you have removed since work again.",
     );
-    await cluster.whenSaved().catch((error: unknown) => {
-      if (!(error instanceof LatticeError) || error.retryable) throw error;
-    });
+    try {
+      await cluster.whenSaved();
+      return await problemOfSwitch(cluster.next());
+    } catch (error) {
+      if (error instanceof LatticeError && !error.retryable) return undefined;
+      throw error;
+    }
   }
 
   /**
@@ -147,6 +165,16 @@ class Passes {
       },
     };
   }
+}
+
+/** Waits until a node runs a release, or says why it does not. */
+async function problemOfSwitch(operator: Operator): Promise<string | undefined> {
+  for (let leftMs = switchMsMax; leftMs > 0; leftMs -= switchLookMs) {
+    const { code } = await operator.status(switchMsMax);
+    if (code?.problem !== undefined || code?.release !== 0) return code?.problem;
+    await pause(switchLookMs);
+  }
+  return undefined;
 }
 
 async function planOf({ file, manifest }: Backup): Promise<RestorePlan> {

@@ -2,6 +2,7 @@
  * `latticework state restore /backups/monday`: restores a backup into a new cluster. The whole
  * backup is verified before anything is written, and the cluster stays paused until it is resumed.
  */
+import { LatticeError } from "latticework";
 import { isCut } from "../../old-formats/backup.ts";
 import { heldWork } from "../../views/bucket-views.ts";
 import { exitCodes } from "../exit-codes.ts";
@@ -36,7 +37,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     const importing = ["state", "import", file, ...givenNode(invocation)];
     const withCode = invocation.options["code"] !== false;
     const restoring = { backup, cluster, terminal, refusals, withCode };
-    const { written, leftOut, isFinished } = await (isCut(manifest)
+    const { written, leftOut, isFinished, codeProblem } = await (isCut(manifest)
       ? restoreCut(restoring)
       : restoreKeys(restoring));
     const { laterCount, failedCount, causes } = refusals;
@@ -58,6 +59,8 @@ export const run: RunVerb = async (invocation, terminal) => {
     );
     refusals.tell(terminal, pasteable([...importing, "--replace"]));
     tellLeftOut(manifest, terminal);
+    if (codeProblem !== undefined)
+      throw new LatticeError("failed_precondition", `the keys are restored, but ${codeProblem}`);
     const next = adviseOnNext({ from, isFinished, isPaused }, terminal);
     terminal.next([...next, ...givenNode(invocation)]);
     return laterCount + failedCount === 0 ? exitCodes.ok : exitCodes.failed;

@@ -72,6 +72,9 @@ const startRetryMs = 250;
 const verifiedMax = 4;
 /** A deploy that has not asked this node to prepare for this long counts as ended. */
 const preparingMs = 15_000;
+const fetching = "this node is fetching the deployed code: try again";
+const unconfirmed =
+  "this node cannot read which release is deployed, so it admits only operators: try again";
 const noSource = new Uint8Array(0);
 
 export class RunningCode {
@@ -88,6 +91,11 @@ export class RunningCode {
   /** Why this node does not run the newest release; "" if it does. */
   #loadProblem = "";
   #running: Running | undefined;
+  /**
+   * Whether clients must wait until this node runs a release that it has read from the store. The one in
+   * its data folder may be outdated, and have an `auth` that admits revoked logins.
+   */
+  #isUnconfirmed: boolean;
   /**
    * The latest bundles that were loaded for verification, by id. They are kept to be tried on keys,
    * and so that the switch need not run their top level again.
@@ -109,7 +117,8 @@ export class RunningCode {
     runtime.registry.isProvisional = true;
     // The node's own `auth` names these functions, even while a release runs in their place.
     runtime.registry.learnNames(world.own);
-    runtime.access.withhold("this node is fetching the deployed code: try again");
+    runtime.access.withhold(fetching);
+    this.#isUnconfirmed = !runtime.access.isOpen;
   }
 
   /** The number of the release that this node runs. */
@@ -208,7 +217,10 @@ export class RunningCode {
   /** Checks for a new release now, and then periodically. */
   start(): void {
     void this.look().then(() => {
-      const pauseMs = this.phase === "starting" ? startRetryMs : lookEveryMs;
+      const isStarting =
+        this.phase === "starting" ||
+        (this.phase === "running" && this.#isUnconfirmed && this.#loadProblem === "");
+      const pauseMs = isStarting ? startRetryMs : lookEveryMs;
       this.#runtime.scheduler.after(pauseMs, () => this.start());
     });
   }
@@ -235,31 +247,36 @@ export class RunningCode {
     if (known.length === 0 && this.#running === undefined) return;
     this.history = known.reduce(newerOf, this.history);
     try {
-      await this.#run(this.history);
+      await this.#run(this.history, stored !== undefined);
     } catch (error) {
       await this.#failed(error);
     }
   }
 
-  async #run(history: History): Promise<void> {
-    this.#checkGuarded(history[0]?.bundle?.hasAuth === true);
-    if (history !== this.#running?.history) await this.#switchTo(history);
-    else if (this.phase !== "running") this.#runtime.access.use(this.#running.auth);
+  /** @param isConfirmed whether the store has just been read */
+  async #run(history: History, isConfirmed: boolean): Promise<void> {
+    const { access } = this.#runtime;
+    if (history[0]?.bundle?.hasAuth === true && access.isOpen) {
+      if (this.phase === "running") this.phase = "broken";
+      this.#runtime.registry.isProvisional = true;
+      throw unguarded();
+    }
+    const isOther = history !== this.#running?.history;
+    if (isOther && this.#isUnconfirmed && this.#loadProblem === "") access.withhold(fetching);
+    if (isOther) await this.#switchTo(history, isConfirmed);
+    else if (this.#isUnconfirmed || this.phase !== "running") this.#admit(isConfirmed);
     if (this.phase === "starting") this.#mentionOverride();
     this.phase = "running";
     this.#runtime.registry.isProvisional = false;
     this.#loadProblem = "";
   }
 
-  /**
-   * A node that was started without `auth` links to any local process, and has chosen its defaults
-   * accordingly. So a release cannot give it one.
-   */
-  #checkGuarded(hasAuth: boolean): void {
-    if (!hasAuth || !this.#runtime.access.isOpen) return;
-    throw new Error(
-      "it exports auth, but this node was started without: restart the nodes with a file that exports auth",
-    );
+  /** Puts the `auth` of the running release in force. Operators need it even without the store, to repair that. */
+  #admit(isConfirmed: boolean): void {
+    const { access } = this.#runtime;
+    this.#isUnconfirmed &&= !isConfirmed;
+    if (this.#isUnconfirmed) access.useForOperators(unconfirmed, this.#running!.auth);
+    else access.use(this.#running!.auth);
   }
 
   /**
@@ -297,7 +314,7 @@ export class RunningCode {
     return others.some(([release]) => release?.id === this.history[0]?.id);
   }
 
-  async #switchTo(history: History): Promise<void> {
+  async #switchTo(history: History, isConfirmed: boolean): Promise<void> {
     const [release] = history;
     if (release !== undefined) await this.#checkCrashes(release);
     const id = release?.bundle?.id ?? "";
@@ -310,7 +327,7 @@ export class RunningCode {
     if (release !== undefined) this.#runtime.replaceFunctions(functions, this.#switchOf(release));
     this.#preparing = undefined;
     this.#running = { history, source, auth };
-    this.#runtime.access.use(auth);
+    this.#admit(isConfirmed);
     if (release === undefined) return;
     const fields = { release: release.number, by: release.by, sha256: release.bundle?.sha256 };
     this.#runtime.platform.logger.info("runs another release", fields);
@@ -339,7 +356,8 @@ export class RunningCode {
       if (!(await this.#isRunElsewhere())) this.phase = "broken";
       else if (!isPassing(error)) this.#runtime.fatal(new LatticeError("incompatible", problem));
     }
-    if (this.phase === "broken") this.#admitWithoutCode();
+    if (this.phase === "broken" || (this.phase === "running" && this.#isUnconfirmed))
+      this.#admitWithoutCode();
   }
 
   /** The node's own `auth` may accept what the release's refuses, so it cannot stand in for that. */
@@ -359,7 +377,7 @@ export class RunningCode {
     try {
       if (bundle !== undefined) this.#world.probation.begin(bundle);
       const loaded = await this.#load(bundle, source);
-      this.#checkGuarded(loaded.auth !== undefined);
+      if (loaded.auth !== undefined && this.#runtime.access.isOpen) throw unguarded();
       // A node that serves nothing may still have the definitions of its start file.
       if (this.phase === "running") this.#runtime.registry.checkReplacement(loaded.functions);
       if (bundle !== undefined) this.#verified.set(bundle.id, loaded);
@@ -409,6 +427,16 @@ export class RunningCode {
     const asked = peers.map((node) => ask(this.#runtime, node, "history", null).catch(() => null));
     return (await Promise.all(asked)).filter((answer) => answer !== null);
   }
+}
+
+/**
+ * A node that was started without `auth` links to any local process, and has chosen its defaults
+ * accordingly. So a release cannot give it one.
+ */
+function unguarded(): Error {
+  return new Error(
+    "it exports auth, but this node was started without: restart the nodes with a file that exports auth",
+  );
 }
 
 function isPassing(error: unknown): boolean {

@@ -5,6 +5,7 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { shown } from "../../model/shown.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import type { Sender } from "../../transport/node/fetch-exchange.ts";
 import { AllowedOrigins } from "../../transport/origins.ts";
 import { secondsUntilRetry } from "../problem.ts";
 import { routeOperation, runRequest, type RequestRun } from "../request-turn.ts";
@@ -25,7 +26,7 @@ export class ApplicationRoutes {
   }
 
   /** Runs the handler for a request. Never rejects, and tells the sender no details of a failure. */
-  async answer(request: Request, remoteAddress: string): Promise<Response> {
+  async answer(request: Request, sender: Sender): Promise<Response> {
     const node = this.#node;
     const functionName = node.registry.routesName;
     if (functionName === undefined || node.registry.isProvisional || this.#openCount >= openMax)
@@ -33,7 +34,7 @@ export class ApplicationRoutes {
     let thrown: unknown;
     let isAwaited = true;
     const run: RequestRun<Response>["run"] = async (definition, context) => {
-      const ctx = routeContextOf(node, context, { request, remoteAddress, origins: this.#origins });
+      const ctx = routeContextOf(node, context, { request, sender, origins: this.#origins });
       try {
         const response = checked(await routesOf(definition)!(request, ctx));
         if (!isAwaited) response.body?.cancel().catch(noop);
@@ -61,7 +62,8 @@ export class ApplicationRoutes {
 function checked(result: unknown): Response {
   if (!isResponse(result))
     throw new TypeError(`the route returned ${shown(result)}: return a Response`);
-  if (result.bodyUsed) throw new TypeError("the route returned a Response that has been read");
+  if (result.bodyUsed || result.body?.locked === true)
+    throw new TypeError("the route returned a Response that has been read");
   // Only a response that `fetch` has made has a URL.
   if (result.url === "") return result;
   const { body, status, statusText, headers } = result;

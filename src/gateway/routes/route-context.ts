@@ -4,23 +4,24 @@ import type { Watch } from "../../definition/calling/watch.ts";
 import type { Log } from "../../definition/contexts.ts";
 import type { NodeClient } from "../../definition/node-client.ts";
 import type { RouteContext } from "../../definition/routes.ts";
-import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import { checkPrincipal, type Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { calleesOf, clientOf, type Interceptor } from "../../node/node-client.ts";
-import { isBuiltIn, type Credentials } from "../../runtime/clients/access.ts";
+import { isBuiltIn } from "../../runtime/clients/access.ts";
 import { TurnContext } from "../../runtime/context/turn-context.ts";
 import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Sender } from "../../transport/node/fetch-exchange.ts";
 import { isTrustedPage, type AllowedOrigins } from "../../transport/origins.ts";
-import { credentialsOf, endWithLogin, passedOn } from "../authorization.ts";
+import { atExpiry, credentialsOf, passedOn } from "../authorization.ts";
+import { RouteLogin } from "./route-login.ts";
 import { checkCall, permittedWatch } from "./user-grants.ts";
 import { watchUntil } from "./watch-until.ts";
 
 export interface Arrival {
   readonly request: Request;
-  readonly remoteAddress: string;
+  readonly sender: Sender;
   readonly origins: AllowedOrigins;
 }
 
@@ -36,17 +37,24 @@ export function routeContextOf(
       if (principal !== passedOn && !isBuiltIn(principal)) checkPrincipal(principal);
       return visit.clientAs(principal);
     },
-    remoteAddress: arrival.remoteAddress,
+    remoteAddress: arrival.sender.remoteAddress,
     log: visit.log,
   });
+}
+
+/** The functions that end a request's watches, and whether its response is over. */
+interface OpenWatches {
+  readonly ends: Set<() => void>;
+  isOver: boolean;
 }
 
 class Visit {
   readonly #node: LatticeNode;
   readonly #turn: Turn;
   readonly #arrival: Arrival;
-  /** The credentials behind each id that `authenticate` has returned. */
-  #logins: Map<string, { credentials: Credentials; principal: Principal }> | undefined;
+  /** The users whom `authenticate` has admitted, by id. */
+  #logins: Map<string, RouteLogin> | undefined;
+  #watches: OpenWatches | undefined;
 
   constructor(node: LatticeNode, turn: Turn, arrival: Arrival) {
     this.#node = node;
@@ -68,14 +76,19 @@ class Visit {
   async authenticate(request: Request): Promise<Principal | undefined> {
     const { access } = this.#node;
     if (access.isOpen) return passedOn;
-    const { origins, remoteAddress } = this.#arrival;
+    const { origins, sender } = this.#arrival;
     const { host } = new URL(request.url);
     const headers: Record<string, string> = { host, ...Object.fromEntries(request.headers) };
-    if ("origin" in headers && !isTrustedPage(headers, origins)) delete headers["cookie"];
-    const credentials = credentialsOf({ headers, remoteAddress });
+    if (isOfForeignPage(headers, origins)) delete headers["cookie"];
+    const credentials = credentialsOf({ headers, remoteAddress: sender.remoteAddress });
     try {
       const principal = await access.admit(credentials);
-      (this.#logins ??= new Map()).set(principal.id, { credentials, principal });
+      const logins = (this.#logins ??= new Map<string, RouteLogin>());
+      if (logins.has(principal.id) && logins.get(principal.id)!.failure === undefined)
+        return principal;
+      const login = new RouteLogin(this.#node, credentials, principal);
+      logins.set(principal.id, login);
+      void sender.over.then(() => login.stop());
       return principal;
     } catch (error) {
       if (error instanceof LatticeError && error.code === "unauthenticated") return undefined;
@@ -94,7 +107,7 @@ class Visit {
 
   #call(call: HandleCall, perform: HandleCallee["call"], user?: Principal): Promise<unknown> {
     try {
-      if (user !== undefined) checkCall(this.#node, call, user);
+      if (user !== undefined) checkCall(this.#node, call, this.#standing(user));
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       return Promise.reject(error);
@@ -105,24 +118,49 @@ class Visit {
     return perform({ ...call, options: { ...call.options, traceparent } });
   }
 
-  /** A watch ends when the client leaves. A user's also ends with the login, as it does on a connection. */
+  /** A watch ends with the response. A user's also ends with the login, as it does on a connection. */
   #watch(watch: HandleWatch, perform: HandleCallee["watch"], user?: Principal): Watch<unknown> {
-    const values = perform(user === undefined ? watch : permittedWatch(this.#node, watch, user));
+    const values = perform(user ? permittedWatch(this.#node, watch, this.#standing(user)) : watch);
     return watchUntil(values, (end) => {
-      const { signal } = this.#arrival.request;
-      const left = (): void => end();
-      if (signal.aborted) left();
-      signal.addEventListener("abort", left);
-      const stopLogin = user === undefined ? noop : this.#endWithLogin(user, end);
+      const login = user && this.#logins?.get(user.id);
+      const expiry = user && atExpiry(this.#node, user, end);
+      const open = this.#openWatches();
+      if (open.isOver) end();
+      else if (login?.failure !== undefined) end(login.failure);
+      for (const ends of [open.ends, login?.watches]) ends?.add(end);
       return () => {
-        signal.removeEventListener("abort", left);
-        stopLogin();
+        for (const ends of [open.ends, login?.watches]) ends?.delete(end);
+        expiry?.cancel();
       };
     });
   }
 
-  #endWithLogin(user: Principal, end: (error: LatticeError) => void): () => void {
-    const { credentials, principal = user } = this.#logins?.get(user.id) ?? {};
-    return endWithLogin(this.#node, credentials, principal, end);
+  #openWatches(): OpenWatches {
+    if (this.#watches !== undefined) return this.#watches;
+    const open: OpenWatches = { ends: new Set(), isOver: false };
+    this.#watches = open;
+    void this.#arrival.sender.over.then(() => {
+      open.isOver = true;
+      for (const end of open.ends) end();
+    });
+    return open;
   }
+
+  /** @throws LatticeError if the user's login has ended */
+  #standing(user: Principal): Principal {
+    const failure = this.#logins?.get(user.id)?.failure;
+    if (failure !== undefined) throw failure;
+    return user;
+  }
+}
+
+/** Browsers send no `Origin` for an image or a script, but say that another site has asked for it. */
+function isOfForeignPage(
+  headers: Readonly<Record<string, string>>,
+  allowed: AllowedOrigins,
+): boolean {
+  if ("origin" in headers) return !isTrustedPage(headers, allowed);
+  const isEmbedded =
+    headers["sec-fetch-site"] === "cross-site" && headers["sec-fetch-dest"] !== "document";
+  return isEmbedded && !allowed.has(URL.parse(headers["referer"] ?? "")?.origin ?? "");
 }

@@ -72,6 +72,8 @@ export function isBuiltIn(principal: Principal): boolean {
 /** The timeout of the application's `auth` function. */
 export const patienceMs = 5_000;
 
+const ofCluster = ["observe", "operate", "deploy"] as const;
+
 /** Marks the tokens of nodes, which are never passed to the application's `auth` function. */
 const nodeTokenPrefix = "latticework-peer.";
 
@@ -80,10 +82,12 @@ export class AuthFailure extends LatticeError {}
 
 export class Access {
   /** The functions that check open connections again. */
-  readonly rechecks = new Set<() => void>();
+  readonly rechecks = new Set<(isOtherAuth: boolean) => void>();
   /** The `auth` that the node was started with. */
   readonly #own: AuthOption | undefined;
   readonly #bind: BindAuth;
+  /** The `auth` that was last put in force. */
+  #used: AuthOption | undefined;
   /** The `auth` in force, or why nobody is admitted for now. */
   #current: BoundAuth | string | undefined;
   readonly #platform: Pick<Platform, "clock" | "logger" | "timers">;
@@ -98,7 +102,7 @@ export class Access {
     bind: BindAuth,
   ) {
     this.ownToken = `${nodeTokenPrefix}${platform.ids.unique()}${platform.ids.unique()}`;
-    this.#own = own;
+    this.#own = this.#used = own;
     this.#bind = bind;
     this.#current = own && bind(own, false);
     this.#platform = platform;
@@ -118,7 +122,25 @@ export class Access {
   use(auth = this.#own): void {
     if (this.isOpen) return;
     this.#current = this.#bind(auth!, false);
-    for (const recheck of this.rechecks) recheck();
+    const isOther = this.#used !== auth;
+    this.#used = auth;
+    for (const recheck of this.rechecks) recheck(isOther);
+  }
+
+  /**
+   * Admits only operators, and only to operate, until `use` is called. Everybody else is asked to try again.
+   * @param auth defaults to the one that the node was started with
+   */
+  useForOperators(why: string, auth = this.#own): void {
+    if (this.isOpen) return;
+    const bound = this.#bind(auth!, false);
+    this.#used = auth;
+    this.#current = async (credentials) => {
+      const found = await this.#principalBy(bound, credentials).catch(() => undefined);
+      const may = ofCluster.filter((permission) => found && isGranted(found, permission));
+      if (found === undefined || may.length === 0) throw new LatticeError("unavailable", why);
+      return { id: found.id, grants: [{ may }], expiresAt: found.expiresAt };
+    };
   }
 
   /** Asks all clients to try again, until `use` is called. */
@@ -134,9 +156,8 @@ export class Access {
     if (this.isOpen) return "";
     try {
       const principal = await this.#principalBy(this.#bind(auth!, true), credentials);
-      return isGranted(principal, "deploy")
-        ? ""
-        : `it does not give ${principal.id} the grant deploy`;
+      const lacking = (["deploy", "observe"] as const).find((may) => !isGranted(principal, may));
+      return lacking === undefined ? "" : `it does not give ${principal.id} the grant ${lacking}`;
     } catch (error) {
       if (isPassing(error)) return "it cannot check your credentials without the cluster, or now";
       const isRefusal = error instanceof LatticeError && error.code === "unauthenticated";

@@ -22,6 +22,8 @@ export interface StandingLoginOptions {
   readonly credentials: Credentials;
   /** What `auth` has just returned for the credentials. */
   readonly principal: Principal;
+  /** Whether the login mostly ends within a second, so that `auth` is not asked again before that. */
+  readonly isBrief?: boolean;
   /** Called when a check has found the same user, whose grants may have grown. */
   readonly confirmed?: (principal: Principal) => void;
   /**
@@ -52,10 +54,15 @@ export class StandingLogin {
     if (isBuiltIn(principal)) return;
     this.#principal = snapshotOf(principal);
     options.access.rechecks.add(this.#recheck);
-    if (principal.expiresAt === undefined) void this.#recognize(secondTriesMax);
+    if (principal.expiresAt !== undefined) return;
+    const recognize = (): void => void this.#recognize(secondTriesMax);
+    if (options.isBrief === true) this.#timer = options.timers.after(secondTryMs, recognize);
+    else recognize();
   }
 
-  readonly #recheck = (): void => {
+  readonly #recheck = (isOtherAuth: boolean): void => {
+    // The credentials may be a ticket that the same `auth` accepts only once.
+    if (!isOtherAuth && this.#options.principal.expiresAt !== undefined) return;
     this.#timer?.cancel();
     this.#isUnchecked = true;
     void this.#check();
