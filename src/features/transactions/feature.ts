@@ -1,4 +1,5 @@
 /** Transactions: a handler with all that it calls, `transaction(run)`, and `ctx.transact` within a tag. */
+import { LatticeError } from "../../model/error.ts";
 import type { Feature } from "../../runtime/feature.ts";
 import { answering } from "../../runtime/operations.ts";
 import { hasIntent } from "../../state/envelope/ledger.ts";
@@ -23,6 +24,9 @@ export const transactionsFeature: Feature = (runtime) => {
         coordinator.verdictOn(key, id),
       ),
       ...answering(messages.stepRequest, ({ input: [from, step] }) => {
+        // Each end finds its detour by itself. An answer without one would be lost, and its sender would wait in vain.
+        if (!runtime.requests.reaches(from))
+          throw new LatticeError("unavailable", `${runtime.self} has no way back to ${from}`);
         commitment.receive(from, step);
         return null;
       }),
