@@ -4,7 +4,7 @@ import { isGranted } from "../model/principal.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import { pause } from "../platform/pause.ts";
 import type { HttpRequest } from "../transport/http.ts";
-import { principalOf } from "./authorization.ts";
+import { credentialsOf, principalOf } from "./authorization.ts";
 
 export const startingText = "this node is starting";
 /** The refusal waits this long for an `auth` function, which may itself be waiting for the cluster. */
@@ -22,13 +22,8 @@ export async function refuseWhileWaiting(node: LatticeNode, http: HttpRequest): 
   throw new LatticeError("unavailable", startingText + more);
 }
 
-async function mayObserve(node: LatticeNode, http: HttpRequest): Promise<boolean> {
-  try {
-    const late = pause(node.parts.foundation.platform.timers, authMsMax);
-    const principal = await Promise.race([principalOf(node.access, http), late]);
-    return principal !== undefined && isGranted(principal, "observe");
-  } catch {
-    // The `auth` function may need the cluster, so its refusal says nothing about the token yet.
-    return false;
-  }
+async function mayObserve({ access, parts }: LatticeNode, http: HttpRequest): Promise<boolean> {
+  const asked = access.isOpen ? principalOf(access, http) : access.askLast(credentialsOf(http));
+  const principal = await Promise.race([asked, pause(parts.foundation.platform.timers, authMsMax)]);
+  return principal !== undefined && isGranted(principal, "observe");
 }

@@ -6,6 +6,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { connect } from "../../src/entry/client.ts";
 import { runCli } from "../cli/cli-process.ts";
+import { pickPorts } from "../support/pick-ports.ts";
 import { clusterSecret } from "../support/user.ts";
 import { code } from "./greeter.ts";
 import { httpOf, Project, type ProjectNode } from "./project.ts";
@@ -20,7 +21,8 @@ const admitting = (tokens: string[], more = "") =>
 const files = {
   "functions.mjs": admitting(["ops", "leaked"]),
   "fixed.mjs": admitting(["ops"]),
-  "other.mjs": admitting(["other"]),
+  "slow.mjs": admitting(["ops"], "await new Promise((resolve) => setTimeout(resolve, 1_000));"),
+  "other.mjs": admitting(["other"], "await new Promise((resolve) => setTimeout(resolve, 300));"),
   "blind.mjs": code(
     '"hi"',
     `export const auth = () => ({ id: "ops", grants: [{ may: "deploy" }] });`,
@@ -35,6 +37,13 @@ const stored = ["--accept-deploys", "--data-dir", "data"];
 async function statusFor(node: ProjectNode, token: string): Promise<number> {
   const headers = { authorization: `Bearer ${token}` };
   const response = await fetch(httpOf(node, "admin/functions"), { headers });
+  await response.body?.cancel();
+  return response.status;
+}
+
+async function greeted(node: ProjectNode): Promise<number> {
+  const asked = { method: "POST", headers: { authorization: "Bearer leaked" } };
+  const response = await fetch(httpOf(node, "fn/greeter/a/greet"), asked);
   await response.body?.cancel();
   return response.status;
 }
@@ -118,6 +127,58 @@ describe("deployed auth", { concurrency: 2 }, () => {
     assert.deepEqual([rolled.how, await statusFor(node, "ops")], [0, 200], rolled.stderr);
   });
 
+  test("a node that has missed a deploy serves no data by its older auth after a restart", async (t) => {
+    const project = new Project(t, files);
+    project.env = { LATTICEWORK_SECRET: clusterSecret };
+    const ports = await pickPorts(3);
+    const join = ports.flatMap((port) => ["--join", `ws://127.0.0.1:${port}`]);
+    const start = (port: number) =>
+      project.start(
+        ...["--port", `${port}`, "--min-nodes", "3", ...join],
+        ...["--accept-deploys", "--data-dir", `${port}`],
+      );
+    const [first, , stale] = await Promise.all(ports.map(start));
+    await until("the third node serves", patienceMs, async () => (await greeted(stale!)) === 200);
+    stale!.process.signal("SIGKILL");
+    await until("the deploy is in force", patienceMs, async () => {
+      await commandsOf(project, first!).deploy("slow.mjs");
+      return (await statusFor(first!, "leaked")) === 401;
+    });
+    const started = start(ports[2]!);
+    const statuses = new Set<number>();
+    await until("the token is refused", patienceMs, async () =>
+      statuses.add(await greeted(stale!).catch(() => 0)).has(401),
+    );
+    await started;
+    assert.ok(!statuses.has(200));
+  });
+
+  test("a guest keeps its connection and its id through a deploy, and a removed user does not", async (t) => {
+    const welcoming = (users: string[]) =>
+      code(
+        '"hi"',
+        `export const auth = ({ token }) => token === "ops" ? ${operator} : {
+          id: ${JSON.stringify(users)}.includes(token) ? token : crypto.randomUUID(),
+          grants: [{ may: ["call", "query", "watch"] }], expiresAt: Date.now() + 1e7 };
+        export const me = defineFunction({ queries: { id: (ctx) => ctx.caller.principal } });`,
+      );
+    const project = new Project(t, {
+      "functions.mjs": welcoming(["ann"]),
+      "next.mjs": welcoming([]),
+    });
+    const node = await project.start("--accept-deploys");
+    const [guest, ann] = [await project.connect([node]), await project.connect([node], "ann")];
+    const idOf = (get: typeof ann) => get("me", "a")["id"]!();
+    const before = await idOf(guest);
+    assert.equal((await commandsOf(project, node).deploy("next.mjs")).how, 0);
+    await until(
+      "the user is a guest",
+      patienceMs,
+      async () => (await idOf(ann).catch(() => "ann")) !== "ann",
+    );
+    assert.equal(await idOf(guest), before);
+  });
+
   test("a node that was started without auth refuses a release that has one", async (t) => {
     const project = new Project(t, { ...files, "functions.mjs": files["plain.mjs"] });
     const { deploy } = commandsOf(project, await project.start(...stored));
@@ -146,12 +207,8 @@ describe("deployed auth", { concurrency: 2 }, () => {
     ]);
     assert.equal(how, 0, stderr);
     assert.match(stdout, /3,?002 keys restored/);
-    assert.match(stderr, /brings back its deployed code, with the auth/);
-    await until(
-      "the backup's auth is in force",
-      patienceMs,
-      async () => (await statusFor(fresh, "ops")) === 401,
-    );
+    assert.match(stderr, /brings back its deployed code. If that exports auth/);
+    assert.equal(await statusFor(fresh, "ops"), 401);
     project.write("functions.mjs", files["plain.mjs"]);
     const open = await project.start("--accept-deploys");
     const { run } = commandsOf(project, open);
@@ -159,9 +216,8 @@ describe("deployed auth", { concurrency: 2 }, () => {
       (await run(["state", "restore", "saved"])).stderr,
       /restored, but .* exports auth/,
     );
-    assert.equal(
-      (await fetch(httpOf(open, "fn/greeter/k1/greet"), { method: "POST" })).status,
-      503,
-    );
+    const asked = { method: "POST", headers: { "lattice-timeout-ms": "500" } };
+    const refused = await fetch(httpOf(open, "fn/greeter/k1/greet"), asked);
+    assert.match(await refused.text(), /cannot load the deployed code/);
   });
 });

@@ -2,9 +2,7 @@
  * Restores a consistent backup in two passes, as described in
  * `features/backup/README.md`.
  */
-import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
-import type { Operator } from "../operate/operator.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Backup } from "./backup-file.ts";
 import type { Cluster } from "./cluster.ts";
@@ -20,6 +18,7 @@ export interface Restoring {
   readonly terminal: Terminal;
   readonly refusals: Refusals;
   readonly withCode: boolean;
+  readonly isPaused: boolean;
 }
 
 export interface Restored {
@@ -35,8 +34,6 @@ export interface Restored {
  * Error codes that mean a backup line itself is at fault, so resuming the restore would not help.
  */
 const badLineCodes = new Set(["invalid_argument", "incompatible", "internal"]);
-const switchMsMax = 30_000;
-const switchLookMs = 100;
 
 /**
  * Restores a consistent backup in passes. Invalid lines are reported and skipped. If a valid line
@@ -47,8 +44,7 @@ export async function restoreCut(restoring: Restoring): Promise<Restored> {
   const plan = await planOf(restoring.backup);
   const passes = new Passes(restoring, plan);
   await passes.run();
-  const codeProblem = await passes.switchCode();
-  const { written, isStopped } = passes;
+  const { written, isStopped, codeProblem } = passes;
   return {
     written,
     leftOut: restoring.withCode ? 0 : plan.codeCount,
@@ -60,6 +56,7 @@ export async function restoreCut(restoring: Restoring): Promise<Restored> {
 class Passes {
   written = 0;
   isStopped = false;
+  codeProblem: string | undefined;
   readonly #restoring: Restoring;
   readonly #plan: RestorePlan;
   /**
@@ -74,35 +71,38 @@ class Passes {
   }
 
   async run(): Promise<void> {
+    const { isPaused } = this.#restoring;
     const first = await this.#findFirstActive();
     // Once keys have begun to call each other, one that is missing may have been deleted since.
     // Then the first pass is not repeated, and the second takes all lines, to report the bad ones.
-    if (first?.hasBegun === true) return this.#pass("fill", () => true);
-    await this.#pass("reserve", () => true);
-    if (first === undefined || this.isStopped) return;
-    await this.#writeOne("begin", first.line);
-    await this.#pass("fill", isActive, first.line);
+    if (first?.hasBegun !== true) await this.#pass("reserve", () => true);
+    // The backup's `auth` may refuse this command, so its code comes last, unless keys would run before.
+    if (!isPaused) await this.#switchCode();
+    if (first?.hasBegun === true) await this.#pass("fill", () => true);
+    else if (first !== undefined && !this.isStopped) {
+      await this.#writeOne("begin", first.line);
+      await this.#pass("fill", isActive, first.line);
+    }
+    if (isPaused) await this.#switchCode();
   }
 
-  /**
-   * The backup's code comes with its own `auth`, which may refuse this command, so it begins to run last.
-   * @returns why a node does not run that code, if it says so
-   */
-  async switchCode(): Promise<string | undefined> {
+  /** Writes the history of releases. The node answers when that is saved, and all nodes have switched. */
+  async #switchCode(): Promise<void> {
     const { history } = this.#plan;
-    const { withCode, terminal, cluster } = this.#restoring;
-    if (history === undefined || !withCode || this.isStopped) return undefined;
-    await this.#writeOne("reserve", history);
+    const { withCode, terminal } = this.#restoring;
+    if (history === undefined || !withCode || this.isStopped) return;
+    const writer = new LineWriter({
+      ...this.#writing("reserve"),
+      warned: (_, [problem]) => (this.codeProblem ??= problem?.message),
+    });
+    await writer.write([history]);
+    await writer.end().catch((error: unknown) => {
+      if (writer.written === 0 || !isRefusal(error)) throw error;
+    });
+    this.written += writer.written;
     terminal.comment(
-      "The backup also brings back its deployed code, with the auth that it exports: tokens that you have removed since work again.",
+      "The backup also brings back its deployed code. If that exports auth, tokens that you have removed since work again.",
     );
-    try {
-      await cluster.whenSaved();
-      return await problemOfSwitch(cluster.next());
-    } catch (error) {
-      if (error instanceof LatticeError && !error.retryable) return undefined;
-      throw error;
-    }
   }
 
   /**
@@ -167,14 +167,10 @@ class Passes {
   }
 }
 
-/** Waits until a node runs a release, or says why it does not. */
-async function problemOfSwitch(operator: Operator): Promise<string | undefined> {
-  for (let leftMs = switchMsMax; leftMs > 0; leftMs -= switchLookMs) {
-    const { code } = await operator.status(switchMsMax);
-    if (code?.problem !== undefined || code?.release !== 0) return code?.problem;
-    await pause(switchLookMs);
-  }
-  return undefined;
+function isRefusal(error: unknown): boolean {
+  return (
+    error instanceof LatticeError && ["unauthenticated", "permission_denied"].includes(error.code)
+  );
 }
 
 async function planOf({ file, manifest }: Backup): Promise<RestorePlan> {

@@ -36,7 +36,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     const refusals = new Refusals();
     const importing = ["state", "import", file, ...givenNode(invocation)];
     const withCode = invocation.options["code"] !== false;
-    const restoring = { backup, cluster, terminal, refusals, withCode };
+    const restoring = { backup, cluster, terminal, refusals, withCode, isPaused };
     const { written, leftOut, isFinished, codeProblem } = await (isCut(manifest)
       ? restoreCut(restoring)
       : restoreKeys(restoring));

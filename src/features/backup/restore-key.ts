@@ -130,7 +130,6 @@ export function restorationOperation(runtime: Runtime, staged: StagedLoads): Tur
         fields,
         now: clusterNow(),
         values,
-        hasOnExpire: operation.function.operations.has(expireOperation),
       });
       // A placeholder gets its values too, so that no key which is restored earlier can take them.
       const isWritten =
@@ -155,7 +154,6 @@ interface Restoring extends RestoreInput {
   /** The cluster's time, in milliseconds since the epoch. */
   readonly now: number;
   readonly values: ValueCodec;
-  readonly hasOnExpire: boolean;
 }
 
 /**
@@ -209,11 +207,12 @@ function write(draft: Draft, saved: Entity, restoring: Restoring): Adoption {
 
 function writeEnvelope(draft: Draft, saved: Entity, restoring: Restoring): void {
   const envelope = wholeEnvelopeOf(saved);
-  const { now, values, hasOnExpire } = restoring;
+  const { now, values } = restoring;
   const receipts = new Set(restoring.receipts);
   const records = envelope.records.flatMap((record) => keptOf(record, receipts, now));
   if (restoring.step === "begin") records.push(noteOf(restoring));
-  const expiry = hasOnExpire ? saved.expiryTimer(expireOperation) : undefined;
+  // The backup's code does not run yet, so any function may have an `onExpire`.
+  const expiry = saved.expiryTimer(expireOperation);
   const due = saved.timers.concat(expiry ?? []).filter(({ at }) => at <= now);
   if (due.length > 0)
     records.push(noteOfTimers(draft, saved, due, { values, until: untilOf(now) }));

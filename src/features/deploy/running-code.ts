@@ -117,7 +117,7 @@ export class RunningCode {
     runtime.registry.isProvisional = true;
     // The node's own `auth` names these functions, even while a release runs in their place.
     runtime.registry.learnNames(world.own);
-    runtime.access.withhold(fetching);
+    runtime.access.withhold(fetching, world.remembered?.auth);
     this.#isUnconfirmed = !runtime.access.isOpen;
   }
 
@@ -256,11 +256,7 @@ export class RunningCode {
   /** @param isConfirmed whether the store has just been read */
   async #run(history: History, isConfirmed: boolean): Promise<void> {
     const { access } = this.#runtime;
-    if (history[0]?.bundle?.hasAuth === true && access.isOpen) {
-      if (this.phase === "running") this.phase = "broken";
-      this.#runtime.registry.isProvisional = true;
-      throw unguarded();
-    }
+    this.#checkGuarded(history);
     const isOther = history !== this.#running?.history;
     if (isOther && this.#isUnconfirmed && this.#loadProblem === "") access.withhold(fetching);
     if (isOther) await this.#switchTo(history, isConfirmed);
@@ -269,6 +265,15 @@ export class RunningCode {
     this.phase = "running";
     this.#runtime.registry.isProvisional = false;
     this.#loadProblem = "";
+  }
+
+  /** An open node must not go on serving the data that a release's `auth` is to protect. */
+  #checkGuarded([release]: History): void {
+    const { access, registry } = this.#runtime;
+    if (release?.bundle?.hasAuth !== true || !access.isOpen) return;
+    if (this.phase === "running") this.phase = "broken";
+    registry.isProvisional = true;
+    throw unguarded();
   }
 
   /** Puts the `auth` of the running release in force. Operators need it even without the store, to repair that. */

@@ -10,7 +10,10 @@
  */
 import { restoreSteps } from "../../features/backup/restore-key.ts";
 import type { Cut } from "../../features/backup/take-cut.ts";
+import { historyName } from "../../features/deploy/code-store.ts";
+import { numberOf } from "../../features/deploy/releases.ts";
 import { LatticeError } from "../../model/error.ts";
+import { entityName } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 import type { AdmittedRequest } from "../authorization.ts";
@@ -70,7 +73,7 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
     throw new LatticeError("invalid_argument", `add ${wanted}`);
   }
   node.parts.fence.begin();
-  return writeLines(node, request, async (line) => {
+  return writeLines(node, request, async (line, warn) => {
     const entry = unmarked(await readEntry(line, foundation.platform));
     if (!("image" in entry))
       throw new LatticeError(
@@ -78,9 +81,18 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
         'the line has no "image" field, so it is not a key of a backup',
       );
     demandForKey(node, request, entry.function);
-    // From this step on, keys call each other, so the nodes must run the restored code.
-    if (step === "begin") await node.deploys?.spread(0);
     const restoration = await node.restoreKey(entry, { step, backup });
+    if (entityName(entry.function, entry.key) === historyName) await runRestoredCode(node, warn);
     return restoration === "reserved" ? undefined : restoration;
   });
+}
+
+/** The restored `auth` may refuse the caller, so this does all that the caller would otherwise ask for next. */
+async function runRestoredCode(node: LatticeNode, warn: (problem: string) => void): Promise<void> {
+  const { deploys } = node;
+  await node.whenSaved();
+  if (deploys === undefined) return;
+  await deploys.running.look();
+  const { behind } = await deploys.spread(numberOf(deploys.running.history));
+  for (const { node: id, problem } of behind) warn(`${id} does not run their code: ${problem}`);
 }

@@ -80,9 +80,18 @@ const nodeTokenPrefix = "latticework-peer.";
 /** The refusal of credentials for which `auth` has thrown an error of an unknown kind. */
 export class AuthFailure extends LatticeError {}
 
+/** Asks an `auth` that is no longer in force. Resolves with `undefined` if it refuses or fails. */
+export type FormerAuth = (credentials: Credentials) => Promise<Principal | undefined>;
+
+/** How many logins are checked at a time after a deploy, so that the services behind `auth` are not flooded. */
+const rechecksAtOnce = 16;
+
 export class Access {
-  /** The functions that check open connections again. */
-  readonly rechecks = new Set<(isOtherAuth: boolean) => void>();
+  /** The functions that check open connections again. They get the former `auth` if that was another. */
+  readonly rechecks = new Set<(former: FormerAuth | undefined) => void>();
+  /** The checks that `pace` has yet to begin. */
+  readonly #waitingChecks = new Set<() => Promise<void>>();
+  #runningCheckCount = 0;
   /** The `auth` that the node was started with. */
   readonly #own: AuthOption | undefined;
   readonly #bind: BindAuth;
@@ -122,9 +131,29 @@ export class Access {
   use(auth = this.#own): void {
     if (this.isOpen) return;
     this.#current = this.#bind(auth!, false);
-    const isOther = this.#used !== auth;
+    const former = this.#used === auth ? undefined : this.#asker(this.#used!);
     this.#used = auth;
-    for (const recheck of this.rechecks) recheck(isOther);
+    for (const recheck of this.rechecks) recheck(former);
+  }
+
+  /** Runs the check of a login when it is its turn. A check that already waits keeps its place. */
+  pace(check: () => Promise<void>): void {
+    this.#waitingChecks.add(check);
+    if (this.#runningCheckCount < rechecksAtOnce) void this.#runChecks();
+  }
+
+  async #runChecks(): Promise<void> {
+    this.#runningCheckCount += 1;
+    for (const check of this.#waitingChecks) {
+      this.#waitingChecks.delete(check);
+      await check();
+    }
+    this.#runningCheckCount -= 1;
+  }
+
+  #asker(auth: AuthOption): FormerAuth {
+    const bound = this.#bind(auth, false);
+    return (credentials) => this.#principalBy(bound, credentials).catch(() => undefined);
   }
 
   /**
@@ -133,19 +162,29 @@ export class Access {
    */
   useForOperators(why: string, auth = this.#own): void {
     if (this.isOpen) return;
-    const bound = this.#bind(auth!, false);
+    const ask = this.#asker(auth!);
     this.#used = auth;
     this.#current = async (credentials) => {
-      const found = await this.#principalBy(bound, credentials).catch(() => undefined);
+      const found = await ask(credentials);
       const may = ofCluster.filter((permission) => found && isGranted(found, permission));
       if (found === undefined || may.length === 0) throw new LatticeError("unavailable", why);
       return { id: found.id, grants: [{ may }], expiresAt: found.expiresAt };
     };
   }
 
-  /** Asks all clients to try again, until `use` is called. */
-  withhold(why: string): void {
-    if (!this.isOpen) this.#current = why;
+  /**
+   * Asks all clients to try again, until `use` is called.
+   * @param last the `auth` that was in force before the node restarted
+   */
+  withhold(why: string, last = this.#used): void {
+    if (this.isOpen) return;
+    this.#current = why;
+    this.#used = last;
+  }
+
+  /** Asks the `auth` that was last in force, even while that admits nobody. The node must not be open. */
+  askLast(credentials: Credentials): Promise<Principal | undefined> {
+    return this.#asker(this.#used!)(credentials);
   }
 
   /**

@@ -10,7 +10,13 @@ import {
   type Principal,
 } from "../../model/principal.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
-import { AuthFailure, isBuiltIn, type Access, type Credentials } from "./access.ts";
+import {
+  AuthFailure,
+  isBuiltIn,
+  type Access,
+  type Credentials,
+  type FormerAuth,
+} from "./access.ts";
 
 const checkEveryMs = 60_000;
 const secondTryMs = 1_000;
@@ -44,8 +50,10 @@ export class StandingLogin {
   #isOver = false;
   /** Numbers the checks, so that a later one overrules one that is under way. */
   #checkCount = 0;
-  /** Whether `auth` has not answered for the credentials since the last deploy. */
-  #isUnchecked = false;
+  /** The pause before the next try while `auth` has not answered for the credentials since a deploy, or else 0. */
+  #retryMs = 0;
+  /** The `auth` that gave a principal with an expiry, until the one after it has answered. */
+  #former: FormerAuth | undefined;
 
   constructor(options: StandingLoginOptions) {
     const { principal } = options;
@@ -60,12 +68,16 @@ export class StandingLogin {
     else recognize();
   }
 
-  readonly #recheck = (isOtherAuth: boolean): void => {
-    // The credentials may be a ticket that the same `auth` accepts only once.
-    if (!isOtherAuth && this.#options.principal.expiresAt !== undefined) return;
+  readonly #recheck = (former: FormerAuth | undefined): void => {
+    if (this.#options.principal.expiresAt !== undefined) {
+      // The credentials may be a ticket that the same `auth` accepts only once.
+      if (former === undefined) return;
+      this.#former ??= former;
+    }
     this.#timer?.cancel();
-    this.#isUnchecked = true;
-    void this.#check();
+    this.#checkCount += 1;
+    this.#retryMs = secondTryMs;
+    this.#options.access.pace(this.#check);
   };
 
   /** Only right after the login can a guest be told from a user, whom `auth` may treat as a guest after a sign-out. */
@@ -90,16 +102,19 @@ export class StandingLogin {
   }
 
   #checkLater(): void {
-    const { timers, principal } = this.#options;
-    if (this.#isOver || (principal.expiresAt !== undefined && !this.#isUnchecked)) return;
-    const afterMs = this.#isUnchecked ? secondTryMs : checkEveryMs;
-    this.#timer = timers.after(afterMs, () => void this.#check());
+    const { timers, principal, access } = this.#options;
+    if (this.#isOver) return;
+    if (this.#retryMs > 0) {
+      this.#timer = timers.after(this.#retryMs, () => access.pace(this.#check));
+      this.#retryMs = Math.min(2 * this.#retryMs, checkEveryMs);
+    } else if (principal.expiresAt === undefined)
+      this.#timer = timers.after(checkEveryMs, () => void this.#check());
   }
 
-  async #check(): Promise<void> {
-    const answer = await this.#ask();
+  readonly #check = async (): Promise<void> => {
+    const answer = this.#isOver ? undefined : await this.#ask();
     if (answer === undefined) return;
-    this.#isUnchecked &&= answer instanceof LatticeError;
+    if (!(answer instanceof LatticeError)) [this.#retryMs, this.#former] = [0, undefined];
     const error = answer instanceof LatticeError ? this.#finalOf(answer) : this.#take(answer);
     this.#hasThrown = answer instanceof AuthFailure;
     if (error === undefined) this.#checkLater();
@@ -107,7 +122,7 @@ export class StandingLogin {
       this.stop();
       this.#options.ended(error);
     }
-  }
+  };
 
   /**
    * Returns a refusal, but not a temporary failure, which says nothing about the credentials. What `auth`
@@ -137,6 +152,10 @@ export class StandingLogin {
     const { access, credentials } = this.#options;
     const number = ++this.#checkCount;
     const answer = await access.admit(credentials).catch((error: unknown) => error as LatticeError);
+    // The new `auth` may treat a user as a guest, so only the former one can tell who was a guest.
+    const { id } = this.#principal;
+    if (this.#former !== undefined && !(answer instanceof LatticeError) && answer.id !== id)
+      this.#isGuest ||= ((await this.#former(credentials))?.id ?? id) !== id;
     return this.#isOver || number !== this.#checkCount ? undefined : answer;
   }
 }

@@ -7,6 +7,7 @@ import { createTestCluster } from "latticework/testing";
 import { YjsRoute } from "../../../src/gateway/yjs/yjs-route.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { closeCodes } from "../../../src/wire/close-codes.ts";
+import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { nextOf } from "../../support/next-of.ts";
 import { userGrants, userNamed } from "../../support/user.ts";
 
@@ -56,6 +57,25 @@ test("so does one without a token, such as that of a cookie", async (t) => {
   user = userNamed("ann");
   await cluster.advance(minuteMs);
   assert.equal(await tab.caller(), "ann");
+});
+
+test("after a deploy, few logins are checked at a time, and a failing check ever more rarely", async (t) => {
+  const cluster = new VirtualCluster();
+  t.after(() => cluster.end());
+  const lasting = (): Principal => ({ ...userNamed("ann"), expiresAt: Number.MAX_SAFE_INTEGER });
+  cluster.settings = { functions: { mailbox }, partitionCount: 1, auth: lasting };
+  await cluster.form(["a"]);
+  for (let at = 0; at < 40; at++) await cluster.client(`client-${at}`, ["a"], { auth: "ann" });
+  let askedCount = 0;
+  cluster.node("a").access.use(async () => {
+    askedCount += 1;
+    await cluster.sleep(100);
+    throw new LatticeError("unavailable", "the database is away");
+  });
+  await cluster.sleep(50);
+  assert.equal(askedCount, 16);
+  await cluster.sleep(minuteMs - 5_000);
+  assert.equal(askedCount, 6 * 40);
 });
 
 test("a temporary failure keeps the connection, and the checks go on", async (t) => {
