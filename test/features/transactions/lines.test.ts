@@ -286,7 +286,10 @@ test("a payee is asked to decide only once the intent of its payer is safe", asy
     prepare(share, decider, {
       isUnattended: false,
       confirmed: (end) =>
-        void time.sleep(20).then(() => (safe.add(share.attempt), onStored.confirmed(end))),
+        void time.sleep(20).then(() => {
+          safe.add(share.attempt);
+          onStored.confirmed(end);
+        }),
     });
   const wereSafe: boolean[] = [];
   intercept(node("a"), (step, send) => {
