@@ -1,6 +1,7 @@
 /** `auth` is deployed with the code, and no deploy locks a cluster for good. */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
+import path from "node:path";
 import { describe, test } from "node:test";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
@@ -186,6 +187,15 @@ describe("deployed auth", { concurrency: 2 }, () => {
       (await deploy("fixed.mjs")).stderr,
       /it exports auth, but this node was started without/,
     );
+  });
+
+  test("the stored sample of a release with auth, which admits only the token other, is put in force", async (t) => {
+    const project = new Project(t, files);
+    const node = await project.start("--accept-deploys");
+    const sample = path.join(import.meta.dirname, "../cli/backups/0.9.0-auth");
+    const { how, stderr } = await commandsOf(project, node).run(["state", "restore", sample]);
+    assert.equal(how, 0, stderr);
+    assert.deepEqual([await statusFor(node, "ops"), await statusFor(node, "other")], [401, 200]);
   });
 
   test("a restore ends before the backup's auth refuses it, and says that it brings that back", async (t) => {
