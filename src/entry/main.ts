@@ -150,6 +150,7 @@ export type {
   FunctionMatches,
   FunctionSearcher,
   Group,
+  GroupValue,
   Index,
   Indexable,
   IndexedValues,
@@ -165,6 +166,7 @@ export type {
   Paged,
   PendingPage,
   PendingTotal,
+  QueryManyArguments,
   Range,
   Searcher,
   SearchOptions,
@@ -241,4 +243,5 @@ export type {
   QueryHandle,
 } from "../definition/node-client.ts";
 export type { ErrorCode, ErrorDetails, InputIssue } from "../model/error.ts";
+export type { Grant, Permission, Principal } from "../model/principal.ts";
 export type { Value } from "../model/value.ts";

@@ -35,6 +35,7 @@ const exportsOf: Readonly<Record<string, readonly string[]>> = {
     "LatticeError",
     "crdt",
     "defineFunction",
+    "defineRoutes",
     "defineWebhook",
     "event",
     "handler",
