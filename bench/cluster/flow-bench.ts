@@ -6,7 +6,7 @@ import type { FlowOperation } from "./flow.ts";
 /** @param keys how many keys the client calls */
 const loadOf = (operation: FlowOperation, keys: number) => closed(256, { operation, keys });
 const call = loadOf("call", 1);
-/** Callers pause for a second when an outbox is full, so a measurement must span several pauses. */
+/** Callers pause when an outbox is full, so a measurement must span several pauses. */
 const send = { ...loadOf("send", 1), timeFactor: 3 };
 
 const oneKey: Place = ["flow", call];

@@ -4,7 +4,7 @@ import { hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import { upkeepDefault, type Upkeep } from "../../state/draft.ts";
-import type { SendLoad } from "../../state/envelope/outbox.ts";
+import type { LoggedLoad } from "../../state/envelope/outbox.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { Calls, Moves, Store } from "./ports.ts";
 import type { EntityAddress } from "./entity-address.ts";
@@ -16,7 +16,7 @@ export interface TurnServices {
   /** Returns what takes the place of `calls` for watched queries, if a feature provides that. */
   readonly watchedCalls?: () => Calls | undefined;
   /** Returns the sends of a key that are in notes. They count against the room of its outbox. */
-  readonly loggedSends?: (address: EntityAddress) => SendLoad | undefined;
+  readonly loggedSends?: (address: EntityAddress) => LoggedLoad | undefined;
   readonly values: ValueCodec;
   readonly platform: Omit<NodePlatform, "loopDelay">;
   readonly settings: TurnSettings;

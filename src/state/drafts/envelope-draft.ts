@@ -3,6 +3,7 @@
  * turn's own result is kept elsewhere, so few turns have any such changes.
  */
 import { DataError } from "../../model/data-error.ts";
+import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import {
   carriesEvent,
@@ -20,9 +21,10 @@ import {
   sendBytes,
   sendsMax,
   sendsPerCommitMax,
+  waitForRoomMs,
+  type LoggedLoad,
   type OutboxEntry,
   type OutboxFill,
-  type SendLoad,
 } from "../envelope/outbox.ts";
 import type { FailedSend, SendFailure } from "../envelope/parked-sends.ts";
 import { hasSpareRoom } from "../envelope/spare-room.ts";
@@ -33,7 +35,7 @@ import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import { ledgerChange } from "../envelope/ledger.ts";
 
-const noLoad: SendLoad = { count: 0, bytes: 0 };
+const noLoad: LoggedLoad = { count: 0, bytes: 0 };
 
 /** What the turn's commit will have. */
 interface NextCommit {
@@ -99,7 +101,6 @@ export class EnvelopeDraft {
 
   /**
    * Puts a call into the outbox.
-   * @param logged the entity's sends that are in its partition's log, and take up room too
    * @throws LatticeError `overloaded` if it is full
    */
   send(request: SendRequest, room = outboxRoom, logged = noLoad): void {
@@ -116,10 +117,18 @@ export class EnvelopeDraft {
     };
     const sent = { count: this.#sends + 1, bytes };
     const full = checkOutboxRoom(sent, waiting, deliverable ?? waiting, room);
-    if (full !== undefined && !hasSpareRoom(outbox, request, sent, room)) throw full;
+    if (full !== undefined && !hasSpareRoom(outbox, request, sent, room))
+      throw this.#overloaded(full, logged);
     this.#add(sendOperation(this.#sends, request));
     this.#sends += 1;
     this.#sendBytes = bytes;
+  }
+
+  #overloaded(why: string, logged: LoggedLoad): LatticeError {
+    const now = this.#commit.hybridTime;
+    const [oldest = logged.oldest] = this.#scope.entity.outbox.pending;
+    const retryAfterMs = waitForRoomMs(oldest?.hybridTime ?? now, now);
+    return new LatticeError("overloaded", why, { retryAfterMs });
   }
 
   /** Adds a call that is parked at once, and so needs no room. */

@@ -6,7 +6,7 @@
  */
 import { traceparentBytes } from "../../codec/traceparent-bytes.ts";
 import { DataError } from "../../model/data-error.ts";
-import { LatticeError } from "../../model/error.ts";
+import { hybridTimeToMs, type HybridTime } from "../../model/time.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
 import { OldRefusals } from "./old-refusals.ts";
 import { ParkedSends, type FailedSend, type Losses, type SendFailure } from "./parked-sends.ts";
@@ -253,6 +253,11 @@ export interface SendLoad {
   readonly bytes: number;
 }
 
+/** The sends of a key that are in its partition's log. They take up room as if they were in the outbox. */
+export interface LoggedLoad extends SendLoad {
+  readonly oldest?: Pick<TimedSend, "hybridTime"> | undefined;
+}
+
 /** How far new work may fill an outbox. */
 export const outboxRoom: SendLoad = { count: sendsMax, bytes: outboxBytesMax };
 /**
@@ -265,7 +270,7 @@ export const relayRoom: SendLoad = { count: 16 * sendsMax, bytes: 10 * 1024 * 10
  * Checks that a turn's sends fit into the outbox.
  * @param deliverable the part of `waiting` that can leave before a retry. The rest was sent by the
  *   turn's own transaction, which would send it again.
- * @returns the error `overloaded` if `sent` does not fit next to the waiting calls
+ * @returns why `sent` does not fit next to the waiting calls, or `undefined` if it does
  * @throws LatticeError `too_large` if it can never fit
  */
 export function checkOutboxRoom(
@@ -273,7 +278,7 @@ export function checkOutboxRoom(
   waiting: SendLoad,
   deliverable: SendLoad,
   room = outboxRoom,
-): LatticeError | undefined {
+): string | undefined {
   if (sent.count > sendsPerCommitMax || sent.bytes > outboxBytesMax) {
     const most = `${sendsPerCommitMax} calls of ${outboxBytesMax} bytes together`;
     const problem = `one turn can send ${most}: send less, or the rest in a later turn`;
@@ -289,6 +294,14 @@ export function checkOutboxRoom(
     throw new DataError("too_large", "ctx.send", problem);
   }
   const limit = isTooMany ? `${room.count} calls` : `${room.bytes} bytes`;
-  const message = `the outbox is full: it would exceed its limit of ${limit}; send less per turn, call this key less often, or wait until its targets can be reached`;
-  return new LatticeError("overloaded", message, { retryAfterMs: 1_000 });
+  return `the outbox is full: it would exceed its limit of ${limit}; send less per turn, call this key less often, or wait until its targets can be reached`;
+}
+
+/**
+ * How long a caller should wait for room: twice as long as the oldest call has waited, which is about
+ * what the rest will take. So a busy key is not left idle, and a stuck one uses up few retries.
+ * @param oldest when the oldest waiting call was sent
+ */
+export function waitForRoomMs(oldest: HybridTime, now: HybridTime): number {
+  return Math.min(Math.max(2 * hybridTimeToMs(now - oldest), 100), 1_000);
 }

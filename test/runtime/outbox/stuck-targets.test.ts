@@ -1,7 +1,7 @@
 /** A stuck target holds up only the handlers that send to it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
 const state = { count: crdt.counter() };
@@ -55,3 +55,30 @@ for (const { what, count, length, isOneKey } of kinds) {
     assert.equal(await client.get("mailer", "healthy").count(), Number(isOneKey));
   });
 }
+
+test("a full outbox asks for twice the wait that its oldest call has had, up to a second", async () => {
+  const probe = defineFunction({
+    state,
+    handlers: {
+      fill(ctx) {
+        for (let count = 0; count < 256; count++) ctx.send(mailer, "stuck").mail("");
+      },
+      waitMs(ctx) {
+        try {
+          return ctx.send(mailer, "stuck").mail("");
+        } catch (error) {
+          return (error as LatticeError).retryAfterMs;
+        }
+      },
+    },
+  });
+  await using cluster = await createTestCluster({ functions: { mailer, probe } });
+  const main = cluster.client.get("probe", "main");
+  for (let round = 0; round < 4; round++) await main.fill();
+  assert.equal(await main.waitMs(), 100);
+  await cluster.advance(300);
+  const waitMs = (await main.waitMs())!;
+  assert.ok(waitMs >= 600 && waitMs < 700, `${waitMs}`);
+  await cluster.advance(5_000);
+  assert.equal(await main.waitMs(), 1_000);
+});
