@@ -102,10 +102,10 @@ for (const name of ["bank", "tpcc"]) {
 }
 
 test(
-  "--against compares three nodes with unlinked ones, and with those of the last release",
+  "--against compares three nodes with unlinked ones, and with those of a commit",
   requires("history"),
   () => {
-    const { status, stdout, stderr } = bench("scale-out-3", "--against", lastRelease, ...smallest);
+    const { status, stdout, stderr } = bench("scale-out-3", "--against", "HEAD", ...smallest);
     assert.equal(status, 0, stderr);
     assert.match(stdout, /capacity for "mix".* (met|missed)$/m);
     assert.match(stdout, /processor time of "mix", beside .* (met|missed)$/m);

@@ -49,7 +49,7 @@ export function nodesOf({ nodeCount, isDurable }: Layout, side: Side, smoke: boo
           return members.length === nodeCount && underReplicated.length === 0 && leadsEnough;
         });
       }
-      return `${node.address} ${await originOf(node)}`;
+      return `${node.address} ${originOf(node)}`;
     },
     async connect(servers) {
       const addresses = servers.map(addressesOf);
