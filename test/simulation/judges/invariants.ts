@@ -70,6 +70,7 @@ export const invariants = {
   U3: "in the end, exactly the values that are held have claim keys",
   V1: "a key that passes for migrated holds nothing that `migrate` has not seen",
   V2: "once a job has migrated all keys, older code writes none",
+  V3: "no handler begins with code that its node has replaced",
   W1: "once writes stop, a watched query shows what a fresh call returns",
   W2: "no principal is shown another's result",
   W3: "a watch whose sync gave true includes every call that was answered before",

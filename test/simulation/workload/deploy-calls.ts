@@ -43,6 +43,9 @@ export class DeployCalls {
   readonly #random;
   readonly #orders = [`${shopKey}0`];
   readonly #hooked = new WeakSet<LatticeNode>();
+  /** The number of the last deploy that each node has finished. */
+  readonly #deployed = new WeakMap<LatticeNode, number>();
+  #deployCount = 0;
   #version: 1 | 2 = 1;
   #isOver = false;
 
@@ -124,16 +127,22 @@ export class DeployCalls {
     }
   }
 
-  #deploy(node: LatticeNode, version: 1 | 2): Promise<void> {
+  async #deploy(node: LatticeNode, version: 1 | 2): Promise<void> {
     if (!this.#hooked.has(node)) {
       this.#hooked.add(node);
       node.parts.hooks.onCommit.push((_, entity) => {
         if (entity.name.startsWith("order/")) this.#judge(entity);
       });
     }
-    const { functions, scenario } = this.#setting;
+    const { functions, scenario, violations } = this.#setting;
+    const number = ++this.#deployCount;
+    const began = (): void => {
+      const isCurrent = number >= (this.#deployed.get(node) ?? 0);
+      violations.check("V3", isCurrent, () => `a handler of deploy ${number} has begun too late`);
+    };
     const purses = scenario.transferBurstCount > 0 && transferFunctions(version);
-    return node.reload({ ...functions, ...purses, ...shopFunctions(version) });
+    await node.reload({ ...functions, ...purses, ...shopFunctions(version, began) });
+    this.#deployed.set(node, number);
   }
 
   #judge(entity: Entity): void {

@@ -11,7 +11,8 @@ interface Total {
 
 export const orderState = { euros: crdt.counter(), cents: crdt.counter() };
 
-export function shopFunctions(version: 1 | 2) {
+/** @param began is called whenever `stall` or `sell` begins */
+export function shopFunctions(version: 1 | 2, began?: () => void) {
   const charge = (total: Total, euros: number): void => {
     total.euros.add(euros);
     if (version === 2) total.cents!.add(100 * euros);
@@ -40,8 +41,12 @@ export function shopFunctions(version: 1 | 2) {
     },
     handlers: {
       /** Holds the key, so that all other ways to sell have to wait. */
-      stall: (ctx, { delayMs }: Sale) => ctx.sleep(2 * delayMs),
+      stall(ctx, { delayMs }: Sale) {
+        began?.();
+        return ctx.sleep(2 * delayMs);
+      },
       sell(ctx, sale: Sale): void {
+        began?.();
         ctx.state.sold.add(1);
         charge(ctx.transact(order, sale.order).state, sale.euros);
       },
