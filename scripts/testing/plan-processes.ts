@@ -18,6 +18,8 @@ const rows = [
 const unshared = [
   // This test shows what happens before anything has loaded Yjs.
   "test/state/document.test.ts",
+  // This test counts the calls of all functions in its process.
+  "test/runtime/flight-cost.test.ts",
   // This test replaces the global timers.
   "test/client/http/timing.test.ts",
   // This test causes unhandled rejections.
