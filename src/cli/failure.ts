@@ -14,14 +14,18 @@ const exitByCode: Partial<Record<ErrorCode, ExitCode>> = {
 
 /** Whether the cluster requires authentication and no token was given. */
 export function isUnknown(error: unknown): boolean {
-  const isRefused = error instanceof LatticeError && error.code === "unauthenticated";
-  return isRefused && tokenFromEnvironment() === undefined;
+  return error instanceof LatticeError && isOfLogin(error) && tokenFromEnvironment() === undefined;
+}
+
+/** A starting node that another has refused names that `peer`. It needs the secret, and no token. */
+function isOfLogin({ code, data }: LatticeError): boolean {
+  return code === "unauthenticated" && !Object.hasOwn(Object(data) as object, "peer");
 }
 
 /** Whether the cluster, and not a handler, has refused the token or a guest who has none. */
-function isOfToken({ code, function: name }: LatticeError): boolean {
-  const isGuest = code === "permission_denied" && tokenFromEnvironment() === undefined;
-  return name === undefined && (isGuest || code === "unauthenticated");
+function isOfToken(error: LatticeError): boolean {
+  const isGuest = error.code === "permission_denied" && tokenFromEnvironment() === undefined;
+  return error.function === undefined && (isGuest || isOfLogin(error));
 }
 
 export function reportFailure(error: unknown, terminal: Terminal): ExitCode {

@@ -252,3 +252,14 @@ test("a minted token can name exact keys, commas included, beside prefixes", asy
     { may: ["call"], keys: { exact: ["a,b", "c"] } },
   ]);
 });
+
+test("a node that lacks the cluster's secret is told so, and not to set a token", async () => {
+  const flags = ["start", await moduleWith("secret.mjs", ""), "--in-memory", "--port", "0"];
+  const first = new CliProcess(flags, { env: { LATTICEWORK_SECRET: "s".repeat(43) } });
+  const [, address = ""] = await first.said(/(ws:\S+) {2}cluster/);
+  const { stderr } = await runCli([...flags, "--id", "b", "--join", address]);
+  first.signal("SIGKILL");
+  await first.ended;
+  assert.match(stderr, /LATTICEWORK_SECRET/);
+  assert.doesNotMatch(stderr, /LATTICEWORK_TOKEN/);
+});

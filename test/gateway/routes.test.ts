@@ -133,7 +133,7 @@ test("an error is logged, and its sender learns only whether to retry", async ()
     [500, null, "Internal Server Error\n"],
     [504, null, "Gateway Timeout\n"],
   ]);
-  for (const cause of ["secret bug", "secret outage", "return a Response"])
+  for (const cause of ["secret bug", "secret outage", "return a Response", "missed its deadline"])
     assert.ok(
       site.errors.some((line) => line.includes(cause)),
       `${cause} in ${String(site.errors)}`,

@@ -5,6 +5,7 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { shown } from "../../model/shown.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { RefusalLog } from "../../runtime/links/refusal-log.ts";
 import type { Sender } from "../../transport/node/fetch-exchange.ts";
 import { AllowedOrigins } from "../../transport/origins.ts";
 import { secondsUntilRetry } from "../problem.ts";
@@ -18,11 +19,15 @@ const openMax = limits.callsPerNodeMax / 2;
 export class ApplicationRoutes {
   readonly #node: LatticeNode;
   readonly #origins: AllowedOrigins;
+  /** Anybody can make a route late, by a slow upload, so this log is limited. */
+  readonly #lateRoutes: RefusalLog;
   #openCount = 0;
 
   constructor(node: LatticeNode) {
     this.#node = node;
     this.#origins = new AllowedOrigins(node.parts.settings.allowedOrigins);
+    const { clock, logger } = node.parts.foundation.platform;
+    this.#lateRoutes = new RefusalLog(clock, logger);
   }
 
   /** Runs the handler for a request. Never rejects, and tells the sender no details of a failure. */
@@ -52,10 +57,18 @@ export class ApplicationRoutes {
       return await runRequest(node, { functionName, operation, principal: "", traceparent, run });
     } catch (error) {
       isAwaited = false;
-      return thrown === undefined ? ofTurnFailure(error as LatticeError) : ofThrown(thrown);
+      if (thrown !== undefined) return ofThrown(thrown);
+      return this.#ofTurnFailure(error as LatticeError, functionName);
     } finally {
       this.#openCount -= 1;
     }
+  }
+
+  /** Answers for a route that has missed its deadline, or that the node could not run to its end. */
+  #ofTurnFailure(error: LatticeError, functionName: string): Response {
+    if (error.code !== "deadline_exceeded") return unavailable(error);
+    this.#lateRoutes.warn("a route has missed its deadline", "", { function: functionName });
+    return failure(504);
   }
 }
 
@@ -72,11 +85,6 @@ function checked(result: unknown): Response {
 
 function ofThrown(thrown: unknown): Response {
   return thrown instanceof LatticeError && thrown.retryable ? unavailable(thrown) : failure(500);
-}
-
-/** Answers for a route that has missed its deadline, or that the node could not run to its end. */
-function ofTurnFailure(error: LatticeError): Response {
-  return error.code === "deadline_exceeded" ? failure(504) : unavailable(error);
 }
 
 export function unavailable(error?: LatticeError): Response {

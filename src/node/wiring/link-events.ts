@@ -111,7 +111,7 @@ function refusalEvents(
       refusals.warn("a node does not share the secret", address, { address, message });
       parts.bootstrap.mismatch(
         address,
-        new LatticeError("unauthenticated", `${address}: ${message}`),
+        new LatticeError("unauthenticated", `${address}: ${message}`, { data: { peer: address } }),
       );
     },
     pathFailed: (peer) => {

@@ -84,7 +84,11 @@ interface Found {
 async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verdict> {
   const scale = isSmoke ? smoke : full;
   const plant = control ? Plant.create() : undefined;
-  plant?.change("src/state/draft.ts", "code < before && gathered.some(writesState)", "false");
+  plant?.change(
+    "src/state/drafts/version-stamp.ts",
+    "code < before && operations.some(writesState)",
+    "false",
+  );
   const functionsFile = files[scale.first];
   const tallies = await TallyRun.start(scale, { functionsFile, root: plant?.root, say });
   const restarts: TallyRestart[] = [];
