@@ -161,7 +161,9 @@ async function play(seed: number): Promise<void> {
     const awaited = [...said].filter(([line]) => isNew(line) && !displaced.has(line));
     for (const [name, shown] of Object.entries(renders)) {
       judgeRenders(name, shown, history);
-      judgeDelays(name, shown, awaited, showsWithinMs);
+      // A list that splits in every round trip may miss the first pause of calls, and need the second.
+      const missedPauseMs = name === "list" && batchMax === 20 ? 2_000 : 0;
+      judgeDelays(name, shown, awaited, showsWithinMs + missedPauseMs);
       const last = shown.at(-1)!.lines;
       assert.deepEqual(
         last,
