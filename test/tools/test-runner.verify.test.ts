@@ -39,7 +39,7 @@ const tests: Readonly<Record<string, string>> = {
     test("awaits", async () => { await 0; assert.ok(!(executionAsyncResource() instanceof Promise)); });`,
   sleepy: 'test("waits", () => new Promise((resolve) => setTimeout(resolve, 3_000)));',
   drawing: `import * as fc from "fast-check";
-    test("draws", () => console.log("drawn", fc.sample(fc.integer(), 5).join()));`,
+    test("draws", async () => console.log("drawn", (await fc.sample(fc.integer(), 5)).join()));`,
   skipping: 'test("paints", { skip: "needs chromium: none here" }, () => assert.fail());',
   "cli/fine.system": good,
   "ring/failing": failing,
