@@ -50,7 +50,7 @@ The name ${scaleOutName} stands for all benches that begin with it.
                      left out
   --publish          measures for about half an hour, and rewrites the figures of README.md and
                      docs/performance.md; with --smoke, writes copies to .cache/smoke instead.
-                     The figures of ${ownRuns.join(" and ")} have runs of their own: NAME --publish
+                     The figures of ${ownRuns.join(", ")} have runs of their own: NAME --publish
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once
   --against COMMIT   compares this tree with that commit: ${usualComparisons.join(", ")}. Or name any of
@@ -91,7 +91,7 @@ export function parseBenchArguments(
   const otherName = positionals.find((word, index) => index > 0 || !ownRuns.includes(word));
   if (publish && (otherName ?? functions ?? values.against) !== undefined) {
     throw new Error(
-      `--publish takes no name but ${ownRuns.join(" or ")}, so that figures come from one run`,
+      `--publish takes no name but one of ${ownRuns.join(", ")}, so that figures come from one run`,
     );
   }
   const measureMs = publish ? publishedMeasureMs : measureMsDefault;

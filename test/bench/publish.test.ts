@@ -12,6 +12,7 @@ import { describeMachine } from "../../bench/lib/machine.ts";
 import { clusterReport, type Report } from "../../bench/lib/report.ts";
 import type { SubjectName } from "../../bench/lib/subjects.ts";
 import { judgeRepetitions } from "../../bench/lib/verdicts.ts";
+import { flowBench } from "../../bench/cluster/flow-bench.ts";
 import { publishedBenches } from "../../bench/publish/benches.ts";
 import { withFigures } from "../../bench/publish/figures.ts";
 import { pages } from "../../bench/publish/write.ts";
@@ -43,8 +44,10 @@ test("the published run measures no work twice", () => {
   assert.equal(new Set(names).size, names.length);
 });
 
-test("one run fills every table, also where Latticework loses", () => {
-  const filled = withFigures(text, reportWith({ moleculer: 400 }));
+test("the runs fill every table, also where Latticework loses", () => {
+  const flows = withFigures(text, reportWith({}, [flowBench]));
+  assert.match(flows, /^\| sends from one key to another.*\| 100\/s +\| 100\/s +\|/m);
+  const filled = withFigures(flows, reportWith({ moleculer: 400 }));
   assert.doesNotMatch(filled, /not measured|not judged|\bNaN\b/i);
   assert.match(filled, /^\| Moleculer .*(\| 0\.25 × \(0\.25 to 0\.25\) +){2}\|$/m);
 });
