@@ -12,10 +12,11 @@ export interface Silence {
 
 /**
  * The silence to allow while a node tries new code, which may block it forever. A healthy node is
- * blocked too while it loads a bundle, so `msMax` exceeds the 20 s that loading may take.
+ * blocked too while it loads a bundle, or tries it on a key. Either may take 20 s, and a busy machine needs
+ * some more to answer afterwards.
  */
 export const underNewCode: Silence = {
-  msMax: 22_000,
+  msMax: 30_000,
   advice: ", perhaps because of the code: restart it",
 };
 
