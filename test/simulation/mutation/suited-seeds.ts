@@ -3,6 +3,7 @@
  * so a mistake in one feature cannot show on most of them.
  */
 import { scenarioOf, type Scenario } from "../scenario.ts";
+import { sharesRelay } from "../workload/motion-calls.ts";
 
 type Need = readonly [isMet: (scenario: Scenario) => boolean, mutants: RegExp];
 
@@ -64,7 +65,7 @@ const needs: readonly Need[] = [
   [(s) => s.faults.filter((fault) => fault === "stalls").length > 1, /^no-drain/],
   [(s) => s.isPatient && s.faults[0] === "bridge", /^live-primary/],
   [(s) => s.faultEveryMs > 4_000 && s.buggify.watermarkLagMs === undefined, /^reaped-/],
-  [(s) => s.motionCallCount > 35, /^relays-/],
+  [sharesRelay, /^relays-/],
   [(s) => s.hasLoneFaults, /^stalling-|^silent-|^slowness-/],
   [(s) => s.hasDisks, /^slowness-/],
   [(s) => s.faults.includes("wedge"), /^owner-set/],

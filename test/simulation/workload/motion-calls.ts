@@ -26,6 +26,11 @@ const leaveMs = 4_000;
 /** For readers to notice a dead link, and to catch up. */
 const catchUpMs = 30_000;
 
+/** Whether all subscribers have one tag, so that a new one finds a relay that has events for the others. */
+export function sharesRelay({ motionCallCount }: Scenario): boolean {
+  return motionCallCount > 40;
+}
+
 export class MotionCalls {
   readonly #cluster: SimulatedCluster;
   readonly #scenario: Scenario;
@@ -66,8 +71,9 @@ export class MotionCalls {
       this.#guest = undefined;
       void guest.close();
     });
+    const tag = sharesRelay(this.#scenario) ? "{all}" : "";
     for (let i = 0; i < motionCallCount; i++) {
-      time.timers.after(this.#random() * durationMs, () => this.#doSomething(`m${i}`));
+      time.timers.after(this.#random() * durationMs, () => this.#doSomething(`${tag}m${i}`));
     }
     this.#readEvents(this.#client, pressKeys[0], this.#liveEvents);
     const totals = (this.#totals = totalOf(this.#client).watch()[Symbol.asyncIterator]());
