@@ -65,7 +65,8 @@ test("a full outbox asks for twice the wait that its oldest call has had, up to 
       },
       waitMs(ctx) {
         try {
-          return ctx.send(mailer, "stuck").mail("");
+          ctx.send(mailer, "stuck").mail("");
+          return 0;
         } catch (error) {
           return (error as LatticeError).retryAfterMs;
         }
