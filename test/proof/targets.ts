@@ -51,8 +51,8 @@ export const promises = {
     "owner is equal, counters exact, sets and maps by their rule, deletes kept; also one-way, " +
     "bridge and flapping (2 s up, 2 s down, 20 times; ≤ 1 table change per 5 s)",
   movement:
-    "keys moved on join and leave ≤ 1.25 × ideal at 3→4, 10→11, 30→31; never fewer live copies than " +
-    "before; a quick restart (5 s) moves nothing",
+    "keys moved on join and leave ≤ 1.25 × ideal at 3→4, 10→11, and with 1,024 partitions at 30→31; " +
+    "never fewer live copies than before; a quick restart (5 s) moves nothing",
   repair: "5 % of replication batches silently dropped: digests equal within 60 s",
   "power-cut":
     "5 processes with disks under 1,000 durable calls/s, all killed at once ≥ 20 times, and their files " +

@@ -5,7 +5,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 export interface ProgramEnd {
   /** -1 when a signal ended it. */
   readonly code: number;
-  /** Both streams, as they came. */
+  /** The lines of both streams, as they came. */
   readonly output: string;
 }
 
@@ -30,7 +30,14 @@ export function runProgram(
   });
   const output: string[] = [];
   for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding("utf8").on("data", (text: string) => output.push(text));
+    // A long line comes in pieces, between which the other stream must not get.
+    let rest = "";
+    stream.setEncoding("utf8").on("data", (text: string) => {
+      const end = text.lastIndexOf("\n") + 1;
+      if (end > 0) output.push(rest + text.slice(0, end));
+      rest = end > 0 ? text.slice(end) : rest + text;
+    });
+    stream.once("end", () => output.push(rest));
   }
   const end = (): void => void child.kill("SIGTERM");
   const timer = setTimeout(end, timeoutMs);

@@ -9,10 +9,15 @@
 import { murmur3 } from "../../../../src/codec/murmur3.ts";
 import type { Random } from "../../../../src/model/random.ts";
 import { seededRandom } from "../../../../src/platform/seeded-random.ts";
-import { defaultPartitionCount as partitionCount } from "../../../../src/ring/partition.ts";
+import { defaultPartitionCount } from "../../../../src/ring/partition.ts";
 import { placementOf, type Placement } from "../../../../src/ring/placement.ts";
 
 const replicas = 3;
+
+/** The manual advises 1,024 partitions for more than 16 nodes. */
+function partitionCountFor(size: number): number {
+  return size > 16 ? 1_024 : defaultPartitionCount;
+}
 
 /** Of one size: for each cluster, places moved over the places that the member that came must hold. */
 export interface RingMoves {
@@ -28,13 +33,14 @@ export function ringMoves(size: number, setCount: number): RingMoves {
   const joins: number[] = [];
   const leaves: number[] = [];
   const byRendezvous: number[] = [];
+  const partitionCount = partitionCountFor(size);
   const ideal = (partitionCount * replicas) / (size + 1);
   for (let set = 0; set < setCount; set++) {
     const ids = drawIds(random, size + 1);
-    const [few, many] = [placed(ids.slice(0, size)), placed(ids)];
-    joins.push(newPlaces(few, many) / ideal);
-    leaves.push(newPlaces(many, few) / ideal);
-    byRendezvous.push(rendezvousPlaces(ids) / ideal);
+    const [few, many] = [placed(ids.slice(0, size), partitionCount), placed(ids, partitionCount)];
+    joins.push(newPlaces(few, many, partitionCount) / ideal);
+    leaves.push(newPlaces(many, few, partitionCount) / ideal);
+    byRendezvous.push(rendezvousPlaces(ids, partitionCount) / ideal);
   }
   return { size, joins, leaves, byRendezvous };
 }
@@ -47,13 +53,13 @@ function drawIds(random: Random, count: number): readonly string[] {
   return [...ids];
 }
 
-function placed(ids: readonly string[]): Placement {
+function placed(ids: readonly string[], partitionCount: number): Placement {
   const members = ids.map((id) => ({ id, weight: 1, zone: "" }));
   return placementOf(members, { partitionCount, replicas });
 }
 
 /** Places in the second table that are not in the first: copies that have to be made. */
-function newPlaces(before: Placement, after: Placement): number {
+function newPlaces(before: Placement, after: Placement, partitionCount: number): number {
   let count = 0;
   for (let partition = 0; partition < partitionCount; partition++) {
     const old = before.ownersOf(partition);
@@ -63,7 +69,7 @@ function newPlaces(before: Placement, after: Placement): number {
 }
 
 /** Partitions in which the last id is among the owners by the highest hash of id and partition. */
-function rendezvousPlaces(ids: readonly string[]): number {
+function rendezvousPlaces(ids: readonly string[], partitionCount: number): number {
   const last = ids.at(-1)!;
   let count = 0;
   for (let partition = 0; partition < partitionCount; partition++) {
