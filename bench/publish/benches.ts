@@ -16,7 +16,7 @@ const copies = everyPlace(
 const threeCopies: ClusterBench = {
   name: "three-copies",
   title: "Calls with three copies",
-  ...atPlaces(copies),
+  ...atPlaces(copies.toReversed()),
   references: [],
   warmUpLoads: [closed(256)],
 };

@@ -49,6 +49,5 @@ test("a transaction that fits once earlier sends have left is retried", async ()
   await cluster.client.get("sender", "s").stall();
   await cluster.client.get("mailing", "m").run([sendsMax - 1, 1]);
   await cluster.advance(1_000);
-  assert.ok(runCount > 1);
-  assert.equal(await cluster.client.get("inbox", "i").count(), sendsMax);
+  assert.deepEqual([runCount, await cluster.client.get("inbox", "i").count()], [5, sendsMax]);
 });

@@ -38,8 +38,8 @@ export function ringMoves(size: number, setCount: number): RingMoves {
   for (let set = 0; set < setCount; set++) {
     const ids = drawIds(random, size + 1);
     const [few, many] = [placed(ids.slice(0, size), partitionCount), placed(ids, partitionCount)];
-    joins.push(newPlaces(few, many, partitionCount) / ideal);
-    leaves.push(newPlaces(many, few, partitionCount) / ideal);
+    joins.push(newPlaces(few, many) / ideal);
+    leaves.push(newPlaces(many, few) / ideal);
     byRendezvous.push(rendezvousPlaces(ids, partitionCount) / ideal);
   }
   return { size, joins, leaves, byRendezvous };
@@ -59,9 +59,9 @@ function placed(ids: readonly string[], partitionCount: number): Placement {
 }
 
 /** Places in the second table that are not in the first: copies that have to be made. */
-function newPlaces(before: Placement, after: Placement, partitionCount: number): number {
+function newPlaces(before: Placement, after: Placement): number {
   let count = 0;
-  for (let partition = 0; partition < partitionCount; partition++) {
+  for (let partition = 0; partition < after.partitionCount; partition++) {
     const old = before.ownersOf(partition);
     count += after.ownersOf(partition).filter((owner) => !old.includes(owner)).length;
   }
