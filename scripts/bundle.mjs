@@ -5,9 +5,10 @@
  * The modules that browsers load stay as they are, because users' bundlers drop and split whole files
  * best. The bundles import them, so each class exists once.
  */
-import { existsSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { build } from "esbuild";
+import { inFunctionScope } from "./function-scope.mjs";
 
 const src = path.resolve(import.meta.dirname, "../src");
 const outdir = path.resolve(process.argv[2] ?? path.join(src, "../dist"));
@@ -38,6 +39,7 @@ const options = {
 const sourcesOf = (names) =>
   names.map((name) => `${name}.ts`).filter((file) => existsSync(path.join(src, file)));
 const builtName = (source) => source.replace(/\.ts$/, ".js");
+const isChunk = (file) => /^latticework-.*\.js$/.test(path.basename(file));
 
 const unbundled = await build({
   ...options,
@@ -63,7 +65,10 @@ async function bundle(names, chunks) {
     sourcesContent: false,
     plugins: [{ name: "kept", setup: (plugin) => plugin.onResolve({ filter: /^\./ }, leaveKept) }],
   });
-  return Object.keys(metafile.outputs).map((file) => path.resolve(src, file));
+  const files = Object.keys(metafile.outputs).map((file) => path.resolve(src, file));
+  for (const file of files.filter(isChunk))
+    writeFileSync(file, inFunctionScope(readFileSync(file, "utf8")));
+  return files;
 }
 
 const wanted = new Set([

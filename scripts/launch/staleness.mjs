@@ -63,7 +63,11 @@ function readPackages(file) {
  */
 export function needsBuild(root) {
   if (!fs.existsSync(path.join(root, "dist", "entry", "main.js"))) return true;
-  const tools = ["scripts/bundle.mjs", "scripts/config/vite.config.js"];
+  const tools = [
+    "scripts/bundle.mjs",
+    "scripts/function-scope.mjs",
+    "scripts/config/vite.config.js",
+  ];
   return isStale(buildStamp(root), root, ["tsconfig.json", "src"].concat(tools));
 }
 

@@ -125,7 +125,7 @@ function hashOfSources(): string {
     "scripts/config/typedoc.json",
     "scripts/write-llms-txt.mjs",
     ...["package-lock.json", "tsconfig.json", "src/tsconfig.json", "scripts/config/vite.config.js"],
-    "scripts/bundle.mjs",
+    ...["scripts/bundle.mjs", "scripts/function-scope.mjs"],
     ...["test/package/pack.ts", "test/package/install.ts", "test/package/packed-project.ts"],
     ...sourceFiles(repositoryRoot, [".ts", ".tsx", ".css"]).filter((file) =>
       file.startsWith("src/"),
