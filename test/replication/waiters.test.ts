@@ -1,6 +1,7 @@
 /** When answers that wait for copies or disks are given up. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { queryObjects } from "node:v8";
 import type { Acks } from "../../src/model/acks.ts";
 import { EffectBuffer } from "../../src/replication/effect-buffer.ts";
 import { Waiters, type Movement, type Progress } from "../../src/replication/primary/waiters.ts";
@@ -32,4 +33,20 @@ test("an answer waits on while others before it are sent, and is given up when n
   assert.deepEqual(givenUp(3_000, { committedAt: 2_900, keptAt: 1_000 }), ["durable"]);
   assert.deepEqual(givenUp(4_900, { committedAt: 2_900, keptAt: 1_000 }), ["majority"]);
   assert.equal(waiters.size, 0);
+});
+
+test("a queue that is never empty lets go of the calls that it has answered", () => {
+  class Call {}
+  const waiters = new Waiters();
+  const effects = new EffectBuffer();
+  const inMemory = { hasDisks: false, livingCount: 3, kept: Infinity, durable: 0 };
+  for (let position = 1; position <= 500; position++) {
+    const progress = { ...inMemory, committed: position - 2, copiesAt: () => 2 };
+    waiters.add(position, { acks: "majority", token: new Call(), deadlineAt: 2_000 }, progress);
+    waiters.confirm(progress, effects);
+    effects.take();
+  }
+  const aliveCount = queryObjects(Call, { format: "count" });
+  assert.equal(waiters.size, 3);
+  assert.ok(aliveCount <= 2 * waiters.size, `${aliveCount} calls are alive`);
 });

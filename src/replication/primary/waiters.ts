@@ -131,11 +131,9 @@ export class Waiters {
       this.#greedy.push(entry);
       this.#hasOthers = true;
     }
-    if (this.#head === front.length) {
-      front.length = 0;
-      this.#head = 0;
-    } else if (this.#head > 1024) {
-      front.splice(0, this.#head);
+    // A busy queue is never empty, and its answered entries would keep their whole turns alive.
+    if (2 * this.#head >= front.length) {
+      this.#front = front.slice(this.#head);
       this.#head = 0;
     }
     if (this.#hasOthers) this.#releaseOthers(progress, effects);

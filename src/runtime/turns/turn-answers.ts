@@ -114,7 +114,9 @@ export class TurnAnswers {
       this.#end(turn, indeterminate(turn, "its commit failed; its outcome is unknown"));
     }
     this.#hooks.of(turn.operation.function).afterTurn(turn);
-    if (isInPhase(turn, "confirming")) this.#ends.isConfirming(turn);
+    if (!isInPhase(turn, "confirming")) return;
+    if (turn.part === undefined) turn.draft?.release();
+    this.#ends.isConfirming(turn);
   }
 
   #commitsWithOthers(turn: Turn, own: Change | undefined): boolean {
