@@ -157,7 +157,11 @@ export class ByteWriter {
    * U+FFFD.
    */
   string(text: string): void {
-    if (text.length > shortLength || !this.shortAscii(text.length, text)) this.#longString(text);
+    if (text.length > shortLength ? this.#longAscii(text) : this.shortAscii(text.length, text))
+      return;
+    const length = utf8Length(text);
+    this.varint(length);
+    this.text(text, length);
   }
 
   /** Writes the byte `head` and a short ASCII text. For other text, writes nothing and returns false. */
@@ -176,14 +180,12 @@ export class ByteWriter {
     return true;
   }
 
-  #longString(text: string): void {
+  #longAscii(text: string): boolean {
     const before = this.length;
     this.varint(text.length);
-    if (this.ascii(text)) return;
+    if (this.ascii(text)) return true;
     this.truncate(before);
-    const length = utf8Length(text);
-    this.varint(length);
-    this.text(text, length);
+    return false;
   }
 
   /** Writes `text` as UTF-8 without a length prefix. `length` must be its size in bytes. */

@@ -19,7 +19,7 @@ import { utf8Length } from "./utf8.ts";
 const probablyAscii = 64;
 
 const keys = new KeyCache();
-const writer = new ByteWriter();
+const writer = new ByteWriter(8 * 1024);
 /** Floats are copied here to be read, which is much faster than making a view for each. */
 const floatBytes = new DataView(new ArrayBuffer(8));
 
@@ -51,21 +51,19 @@ function encodeAny(value: Value): Uint8Array {
   return writer.take();
 }
 
+/** Like `encodeValue`, for bytes that are copied at once. The next encoding overwrites them. */
+export function encodeBriefly(value: Value): Uint8Array {
+  writer.truncate(0);
+  writeValue(value);
+  return writer.peek();
+}
+
 function writeValue(value: Value): void {
-  switch (typeof value) {
-    case "string":
-      writeText(value);
-      return;
-    case "number":
-      writeNumber(value);
-      return;
-    case "boolean":
-      writer.u8(value ? 0xc3 : 0xc2);
-      return;
-    default:
-      if (value === null) writer.u8(0xc0);
-      else writeParts(value);
-  }
+  if (typeof value === "string") writeText(value);
+  else if (typeof value === "number") writeNumber(value);
+  else if (typeof value === "boolean") writer.u8(value ? 0xc3 : 0xc2);
+  else if (value === null) writer.u8(0xc0);
+  else writeParts(value);
 }
 
 function writeText(text: string): void {
@@ -95,7 +93,10 @@ function writeParts(value: Exclude<Value, null | string | number | boolean>): vo
     return;
   }
   const record = value as Readonly<Record<string, Value>>;
-  writeCount(Object.keys(record).length, 0x80, 0xde);
+  // Unlike `Object.keys`, these loops allocate nothing.
+  let count = 0;
+  for (const name in record) if (Object.prototype.hasOwnProperty.call(record, name)) count += 1;
+  writeCount(count, 0x80, 0xde);
   for (const name in record) {
     if (!Object.prototype.hasOwnProperty.call(record, name)) continue;
     writeText(name);

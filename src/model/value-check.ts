@@ -38,21 +38,10 @@ export const containerBounds: ValueBounds = { depthMax: maxEncodedDepth, nodesMa
  * @throws DataError `invalid_argument`, naming the path; `too_large` above `clientLimits.valueNodesMax`
  */
 export function checkValue(value: unknown, path: string, bounds = valueBounds): Value {
-  switch (typeof value) {
-    case "string":
-      if (unpairedSurrogateAt(value) < 0) return value;
-      break;
-    case "boolean":
-      return value;
-    case "number":
-      if (Number.isFinite(value)) return value === 0 ? 0 : value;
-      break;
-    case "object":
-      if (value === null) return value;
-      break;
-    default:
-  }
-  return checkAny({ path, bounds, keys: [], containers: [], nodes: 0, checkedKeys: [] }, value);
+  if (typeof value === "string" && unpairedSurrogateAt(value) < 0) return value;
+  if (typeof value === "number" && Number.isFinite(value)) return value === 0 ? 0 : value;
+  if (typeof value === "boolean" || value === null) return value;
+  return checkAny({ path, bounds, keys: [], containers: [], nodes: 0 }, value);
 }
 
 /**
@@ -78,29 +67,28 @@ interface Walk {
   readonly keys: (string | number)[];
   readonly containers: object[];
   nodes: number;
-  /** The keys of the last record that passed. The records of a list usually have the same ones. */
-  checkedKeys: readonly string[];
 }
 
+/** Keys that have passed, by their place in a record. The next record usually has the same ones. */
+const checkedKeys: string[] = [];
+const checkedKeysMax = 16;
+
 function checkAny(walk: Walk, value: unknown): Value {
-  switch (typeof value) {
-    case "string":
-      if (unpairedSurrogateAt(value) >= 0) refuseHalf(walk, value);
-      return value;
-    case "boolean":
-      return value;
-    case "number":
-      if (!Number.isFinite(value)) refuse(walk, `${value} is not a value`);
-      return value === 0 ? 0 : value;
-    case "object":
-      return value === null ? null : checkObject(walk, value);
-    case "bigint":
-      return refuse(walk, "BigInt is not a value; send a number or a string");
-    default:
-      // A search is a plain object with a method `then`.
-      if (typeof value === "function" && walk.keys.at(-1) === "then") refuse(walk, unawaited);
-      return refuse(walk, `${typeof value} is not a value`);
+  if (typeof value === "string")
+    return unpairedSurrogateAt(value) < 0 ? value : refuseHalf(walk, value);
+  if (typeof value === "number") {
+    if (!Number.isFinite(value)) refuse(walk, `${value} is not a value`);
+    return value === 0 ? 0 : value;
   }
+  if (typeof value === "boolean" || value === null) return value;
+  return typeof value === "object" ? checkObject(walk, value) : refuseType(walk, typeof value);
+}
+
+function refuseType(walk: Walk, type: string): never {
+  if (type === "bigint") refuse(walk, "BigInt is not a value; send a number or a string");
+  // A search is a plain object with a method `then`.
+  const isThen = type === "function" && walk.keys.at(-1) === "then";
+  return refuse(walk, isThen ? unawaited : `${type} is not a value`);
 }
 
 function checkObject(walk: Walk, value: object): Value {
@@ -133,36 +121,26 @@ function checkArray(walk: Walk, array: readonly unknown[]): Value {
 function checkRecord(walk: Walk, record: object): Value {
   const source = record as Readonly<Record<string, unknown>>;
   const foreign = !isOrdinary(walk, record);
-  const keys = Object.keys(source);
-  count(walk, keys.length);
   let copy: Record<string, Value> | undefined = foreign ? {} : undefined;
-  for (let index = 0; index < keys.length; index += 1) {
-    const key = keys[index]!;
+  let index = 0;
+  for (const key in source) {
+    if (!Object.prototype.hasOwnProperty.call(source, key)) continue;
     walk.keys.push(key);
-    if (key !== walk.checkedKeys[index] && unpairedSurrogateAt(key) >= 0) refuseHalf(walk, key);
+    const place = index % checkedKeysMax;
+    if (key !== checkedKeys[place]) checkedKeys[place] = checkAny(walk, key) as string;
     const item = source[key];
     const checked = item === undefined ? undefined : checkAny(walk, item);
     walk.keys.pop();
-    if (copy === undefined && (checked === undefined || !Object.is(checked, item))) {
-      copy = firstKeys(source, keys, index);
-    }
+    if (checked === undefined || !Object.is(checked, item)) copy ??= firstEntries(source, index);
     if (copy !== undefined && checked !== undefined) setProperty(copy, key, checked);
+    index += 1;
   }
-  walk.checkedKeys = keys;
+  count(walk, index);
   return copy ?? (source as Readonly<Record<string, Value>>);
 }
 
-function firstKeys(
-  source: Readonly<Record<string, unknown>>,
-  keys: readonly string[],
-  end: number,
-): Record<string, Value> {
-  const copy: Record<string, Value> = {};
-  for (let index = 0; index < end; index += 1) {
-    const key = keys[index]!;
-    setProperty(copy, key, source[key] as Value);
-  }
-  return copy;
+function firstEntries(source: object, end: number): Record<string, Value> {
+  return Object.fromEntries(Object.entries(source).slice(0, end));
 }
 
 /**

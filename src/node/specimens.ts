@@ -39,6 +39,7 @@ import { Confirmations } from "../runtime/outbox/confirmations.ts";
 import { Answered, EndedSend } from "../runtime/outbox/sender.ts";
 import { Delivery as SendDelivery } from "../runtime/outbox/delivery.ts";
 import { Lane } from "../runtime/outbox/lane.ts";
+import { LoggedSend, SendNote } from "../runtime/outbox/logged-sends.ts";
 import { LedSender } from "../runtime/outbox/outbox-delivery.ts";
 import { SendQueue } from "../runtime/partitions/send-queue.ts";
 import { Link } from "../runtime/scheduler/linked-list.ts";
@@ -122,6 +123,8 @@ const transient = [
   Confirmations,
   Lane,
   LedSender,
+  LoggedSend,
+  SendNote,
   SendQueue,
   Link,
   Entry,

@@ -6,21 +6,22 @@ import type { Note, NoteChanges } from "./replication-messages.ts";
 
 export function writeNoteChanges(to: ByteWriter, { added, dropped }: NoteChanges): void {
   to.varint(added.length);
-  for (const { id, bytes } of added) {
+  for (let at = 0; at < added.length; at++) {
+    const { id, bytes } = added[at]!;
     to.varint(id);
     to.bytes(bytes);
   }
   to.varint(dropped.length);
-  for (const id of dropped) to.varint(id);
+  for (let at = 0; at < dropped.length; at++) to.varint(dropped[at]!);
 }
 
 /** The bytes of the notes are views of the input. */
 export function readNoteChanges(from: ByteReader): NoteChanges {
-  const added: Note[] = [];
-  for (let left = from.count(Infinity, 2); left > 0; left--)
-    added.push({ id: from.varint(), bytes: from.bytes() });
-  const dropped: number[] = [];
-  for (let left = from.count(Infinity, 1); left > 0; left--) dropped.push(from.varint());
+  // There are usually one or two, and `push` would reserve room for 17.
+  const added = new Array<Note>(from.count(Infinity, 2));
+  for (let at = 0; at < added.length; at++) added[at] = { id: from.varint(), bytes: from.bytes() };
+  const dropped = new Array<number>(from.count(Infinity, 1));
+  for (let at = 0; at < dropped.length; at++) dropped[at] = from.varint();
   return { added, dropped };
 }
 

@@ -29,7 +29,8 @@ export class Notes {
 
   change({ added, dropped }: NoteChanges): void {
     if (dropped.length > 0) this.#drop(dropped);
-    for (const note of added) {
+    for (let at = 0; at < added.length; at++) {
+      const note = added[at]!;
       this.#open.push(note);
       this.nextId = Math.max(this.nextId, note.id + 1);
     }

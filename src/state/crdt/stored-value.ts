@@ -30,14 +30,9 @@ export const numberBytes = 9;
 
 /** The estimated encoded size of a value. */
 export function valueBytes(value: Value): number {
-  switch (typeof value) {
-    case "string":
-      return value.length + headBytes;
-    case "object":
-      return containerBytes(value);
-    default:
-      return typeof value === "number" ? numberBytes : 1;
-  }
+  if (typeof value === "string") return value.length + headBytes;
+  if (typeof value === "object") return containerBytes(value);
+  return typeof value === "number" ? numberBytes : 1;
 }
 
 function containerBytes(value: Exclude<Value, boolean | number | string>): number {

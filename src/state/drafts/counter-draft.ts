@@ -16,8 +16,6 @@ const harmlessMax = 2 ** 970;
 export class CounterDraft implements DraftNode {
   readonly place: Place;
   #added = 0;
-  /** The writable handle, cached because handlers usually both read and write a counter. */
-  #handle: CounterHandle | undefined = undefined;
 
   constructor(place: Place) {
     this.place = place;
@@ -65,9 +63,7 @@ export class CounterDraft implements DraftNode {
   }
 
   handle(isWritable: boolean): Counter {
-    if (!isWritable) return new CounterHandle(this, false);
-    this.#handle ??= new CounterHandle(this, true);
-    return this.#handle;
+    return new CounterHandle(this, isWritable);
   }
 
   #setAdded(added: number): void {

@@ -146,12 +146,12 @@ export class ElementsDraft implements DraftNode {
 
   collect(operations: OperationList): void {
     if (this.#cleared !== undefined) operations.push(this.#cleared);
-    for (const [key, { value, seen }] of this.#changes ?? []) {
+    for (const [key, { value, seen, bytes }] of this.#changes ?? []) {
       const path = [...this.place.path, key];
       operations.push(
         value === undefined
           ? { type: "remove", path, seen, floors: [] }
-          : { type: "write", path, seen, value },
+          : { type: "write", path, seen, value, bytes: bytes - entryGrowth - key.length },
       );
     }
   }

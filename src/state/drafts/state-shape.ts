@@ -63,7 +63,7 @@ export class FieldDrafts {
       this.#onlyIndex = index;
       this.#only = this.#make(index);
     } else if (this.#onlyIndex !== index) {
-      this.#nodes = new Array<undefined>(this.#shape.fields.length).fill(undefined);
+      this.#nodes = new Array<DraftNode | undefined>(this.#shape.fields.length);
       this.#nodes[this.#onlyIndex] = this.#only;
       return (this.#nodes[index] = this.#make(index));
     }
@@ -177,6 +177,9 @@ function compile(shape: Shape): StateShape {
 export class State {
   readonly #nodes: FieldDrafts;
   readonly #isWritable: boolean;
+  /** The handle that was used last. Making one is slow, and handlers often read a field and then write it. */
+  #handle: unknown = undefined;
+  #handleIndex = -1;
 
   constructor(nodes: FieldDrafts, isWritable: boolean) {
     this.#nodes = nodes;
@@ -186,7 +189,11 @@ export class State {
   static field(state: State, index: number, { kind }: FieldShape): unknown {
     const { scope } = state.#nodes;
     scope.checkReadable();
-    return handedOut(state.#nodes.at(index).handle(state.#isWritable), kind.kind);
+    if (index !== state.#handleIndex) {
+      state.#handle = handedOut(state.#nodes.at(index).handle(state.#isWritable), kind.kind);
+      state.#handleIndex = index;
+    }
+    return state.#handle;
   }
 
   toJSON(): Value {

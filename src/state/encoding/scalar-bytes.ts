@@ -4,7 +4,7 @@
 import { emptyBytes, type ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { KeyCache } from "../../codec/key-cache.ts";
-import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { decodeValue, encodeBriefly, encodeValue } from "../../codec/value-bytes.ts";
 import { errorCodes, type ErrorCode } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
@@ -41,7 +41,7 @@ export function readNumber(reader: ByteReader): number {
 }
 
 export function writeValue(writer: ByteWriter, value: Value): void {
-  writer.bytes(encodeValue(value));
+  writer.bytes(typeof value === "object" ? encodeBriefly(value) : encodeValue(value));
 }
 
 export function readValue(reader: ByteReader): Value {

@@ -75,7 +75,7 @@ export class CallerRecords implements Settled {
 
   /** Finds a call's record, even if the caller has already acknowledged the answer. Do not keep it. */
   find(call: Omit<CallName, "caller">): CallRecord | undefined {
-    const record = this.#records[this.#placeOf(call)];
+    const record = this.#mark ?? this.#records[this.#placeOf(call)];
     return record !== undefined && compareCalls(record, call) === 0 ? record : undefined;
   }
 
