@@ -36,7 +36,9 @@ test("an answer waits on while others before it are sent, and is given up when n
 });
 
 test("a queue that is never empty lets go of the calls that it has answered", () => {
-  class Call {}
+  class Call {
+    readonly input = new Uint8Array(8);
+  }
   const waiters = new Waiters();
   const effects = new EffectBuffer();
   const inMemory = { hasDisks: false, livingCount: 3, kept: Infinity, durable: 0 };

@@ -32,7 +32,8 @@ test("a module exports the same from within a function, and its code keeps its l
   using folder = mkdtempDisposableSync(path.join(tmpdir(), "function-scope-"));
   const load = async (name: string, code: string) => {
     writeFileSync(path.join(folder.path, name), code);
-    const { lineOfCall, ...rest } = await import(pathToFileURL(path.join(folder.path, name)).href);
+    const { href } = pathToFileURL(path.join(folder.path, name));
+    const { lineOfCall, ...rest } = (await import(href)) as { lineOfCall?: () => number };
     return { line: lineOfCall?.(), ...rest };
   };
   await load("other.mjs", "export const one = 1, two = 2;");
