@@ -19,7 +19,7 @@ import { utf8Length } from "./utf8.ts";
 const probablyAscii = 64;
 
 const keys = new KeyCache();
-const writer = new ByteWriter(8 * 1024);
+const writer = new ByteWriter();
 /** Floats are copied here to be read, which is much faster than making a view for each. */
 const floatBytes = new DataView(new ArrayBuffer(8));
 
