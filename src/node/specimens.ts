@@ -26,6 +26,8 @@ import { OpenChange } from "../features/transactions/open-changes.ts";
 import { Participant } from "../features/transactions/participant.ts";
 import { RootKeys } from "../features/transactions/root-keys.ts";
 import { PartCall, TurnCalls } from "../features/transactions/turn-calls.ts";
+import { LeanMap } from "../model/lean-map.ts";
+import { ReadNote } from "../wire/notes.ts";
 import { Slot } from "../replication/keys/slot.ts";
 import { ForwardedCall } from "../runtime/calls/call-server.ts";
 import { NodeCall } from "../runtime/calls/node-call.ts";
@@ -147,6 +149,8 @@ const transient = [
   CounterRun,
   DictNode,
   LayeredMap,
+  LeanMap,
+  ReadNote,
   Draft,
   CellDraft,
   RegisterHandle,

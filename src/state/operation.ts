@@ -16,6 +16,11 @@ import type { SendId, SendRequest, TimedSend } from "./envelope/send.ts";
 
 export type Path = readonly string[];
 
+/** Extends a path by one key. Spreading would reserve room for 17 more. */
+export function pathBelow(path: Path, key: string): Path {
+  return path.length === 1 ? [path[0]!, key] : [...path, key];
+}
+
 export type Operation =
   | AddOperation
   | WriteOperation

@@ -15,11 +15,22 @@ export function writeNoteChanges(to: ByteWriter, { added, dropped }: NoteChanges
   for (let at = 0; at < dropped.length; at++) to.varint(dropped[at]!);
 }
 
+/** This is a class because V8 would come to allocate a literal in the old generation, where it keeps its frame alive. */
+export class ReadNote implements Note {
+  readonly id: number;
+  readonly bytes: Uint8Array;
+
+  constructor(id: number, bytes: Uint8Array) {
+    this.id = id;
+    this.bytes = bytes;
+  }
+}
+
 /** The bytes of the notes are views of the input. */
 export function readNoteChanges(from: ByteReader): NoteChanges {
   // There are usually one or two, and `push` would reserve room for 17.
   const added = new Array<Note>(from.count(Infinity, 2));
-  for (let at = 0; at < added.length; at++) added[at] = { id: from.varint(), bytes: from.bytes() };
+  for (let at = 0; at < added.length; at++) added[at] = new ReadNote(from.varint(), from.bytes());
   const dropped = new Array<number>(from.count(Infinity, 1));
   for (let at = 0; at < dropped.length; at++) dropped[at] = from.varint();
   return { added, dropped };

@@ -1,5 +1,6 @@
 /** Arbitrary messages of every type, within what the wire accepts. */
 import * as fc from "fast-check";
+import { ReadNote } from "../../src/wire/notes.ts";
 import { blankSummary } from "../../src/model/entity-summary.ts";
 import { recordOf } from "../../src/wire/record.ts";
 import { transactionOf } from "../../src/wire/transaction.ts";
@@ -146,7 +147,7 @@ const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts" | "chunks" | "o
 const commitWithOrigin = fc
   .tuple(commit, fc.nat(300), count)
   .map(([each, half, previous]) => ({ ...each, origin: { first: 2 * half, previous } }));
-const notes = listOf(plain({ id: count, bytes }));
+const notes = listOf(fc.tuple(count, bytes).map((parts) => new ReadNote(...parts)));
 const summary = plain({ digest: count, hash: count, expireAt: count, hasTasks: flag }).map(
   (some) => ({ ...blankSummary, ...some }),
 );

@@ -58,41 +58,40 @@ export class ServedCall implements TurnRequest {
   readonly input: Uint8Array;
   readonly metadata: CallMetadata;
   readonly trigger = undefined;
-  readonly #call: CallMessage;
+  readonly received: number;
+  readonly settled: number;
+  readonly order: CallOrder | undefined;
+  readonly retry: boolean;
+  readonly degradedAllowed: boolean;
+  readonly seen: LogPosition | undefined;
+  readonly #id: number;
+  readonly #hop: number;
+  readonly #timeoutMs: number;
   readonly #self: NodeId;
   readonly #origin: Origin;
   turn: SubmittedTurn | undefined = undefined;
   isOver = false;
 
+  /** Does not keep the message. V8 would come to allocate those in the old generation, where they keep their frames alive. */
   constructor(call: CallMessage, { address, origin, self, now }: ServedAt) {
     this.address = address;
     this.arrivedAt = now;
     this.operation = call.operation;
     this.input = call.input;
     this.metadata = call.metadata;
-    this.#call = call;
+    this.received = call.received;
+    this.settled = call.settled;
+    this.order = call.order;
+    this.retry = call.retry;
+    this.degradedAllowed = call.degradedAllowed;
+    this.seen = call.seen;
+    this.#id = call.id;
+    this.#hop = call.hop;
+    this.#timeoutMs = call.timeoutMs;
     this.#self = self;
     this.#origin = origin;
   }
 
-  get received(): number {
-    return this.#call.received;
-  }
-  get settled(): number {
-    return this.#call.settled;
-  }
-  get order(): CallOrder | undefined {
-    return this.#call.order;
-  }
-  get retry(): boolean {
-    return this.#call.retry;
-  }
-  get degradedAllowed(): boolean {
-    return this.#call.degradedAllowed;
-  }
-  get seen(): LogPosition | undefined {
-    return this.#call.seen;
-  }
   get isRemote(): boolean {
     return this.#origin.node !== this.#self;
   }
@@ -100,7 +99,7 @@ export class ServedCall implements TurnRequest {
     return this.#origin.node === "" ? this.#origin : undefined;
   }
   get deadlineAt(): number {
-    return this.arrivedAt + this.#call.timeoutMs;
+    return this.arrivedAt + this.#timeoutMs;
   }
 
   /** Cancels the call because its caller has stopped waiting. */
@@ -118,31 +117,31 @@ export class ServedCall implements TurnRequest {
 
   settle(outcome: TurnOutcome): void {
     this.isOver = true;
-    this.#origin.done(this.#call.id);
+    this.#origin.done(this.#id);
     switch (outcome.type) {
       case "ok":
         this.#origin.answer({
           type: "reply",
-          id: this.#call.id,
+          id: this.#id,
           flags:
             (outcome.degraded ? replyFlags.degraded : 0) |
             (outcome.synced ? replyFlags.synced : 0) |
             (outcome.fromDedupe ? replyFlags.fromDedupe : 0) |
             (outcome.seen.length > 0 ? replyFlags.seen : 0),
           copies: outcome.copies,
-          hops: this.#call.hop,
+          hops: this.#hop,
           node: this.#self,
           seen: outcome.seen,
           value: outcome.value,
         });
         return;
       case "failed":
-        this.#origin.answer(failureOf(this.#call.id, outcome.error, this.#self));
+        this.#origin.answer(failureOf(this.#id, outcome.error, this.#self));
         return;
       case "degraded_offered":
         this.#origin.answer(
           notRun({
-            id: this.#call.id,
+            id: this.#id,
             code: outcome.type,
             node: this.#self,
             message: "no majority of the owners is reachable",
@@ -151,11 +150,11 @@ export class ServedCall implements TurnRequest {
         return;
       case "early":
         this.#origin.answer(
-          notRun({ id: this.#call.id, code: outcome.type, node: this.#self, message: earlyReason }),
+          notRun({ id: this.#id, code: outcome.type, node: this.#self, message: earlyReason }),
         );
         return;
       case "late":
-        this.#origin.answer(lateFailure(this.#call.id, outcome.time, this.#self));
+        this.#origin.answer(lateFailure(this.#id, outcome.time, this.#self));
     }
   }
 }

@@ -14,6 +14,8 @@ import type { SendRequest } from "../../state/envelope/send.ts";
 import type { Note } from "../../wire/replication-messages.ts";
 import type { Answered } from "./sender.ts";
 
+const noSends: readonly LoggedSend[] = [];
+
 export class LoggedSend implements OutboxEntry {
   readonly writer: WriterId;
   readonly number: number;
@@ -47,7 +49,8 @@ export class SendNote implements Note {
   readonly id: number;
   readonly writer: WriterId;
   readonly hybridTime: HybridTime;
-  readonly sends: LoggedSend[] = [];
+  /** Is never an array literal. V8 would come to allocate that in the old generation, where it keeps all these sends alive. */
+  sends = noSends;
   /** The estimated encoded size of the note. */
   byteCount: number;
   undeliveredCount = 0;
@@ -70,7 +73,9 @@ export class SendNote implements Note {
   }
 
   add(number: number, request: SendRequest): void {
-    this.undeliveredCount = this.sends.push(new LoggedSend(this, number, request));
+    const send = new LoggedSend(this, number, request);
+    this.sends = this.sends.toSpliced(this.sends.length, 0, send);
+    this.undeliveredCount += 1;
     this.byteCount += sendBytes(request);
   }
 }
@@ -81,8 +86,6 @@ interface Move {
   readonly writer: WriterId;
   readonly sequence: number;
 }
-
-const noSends: readonly LoggedSend[] = [];
 
 export class LoggedSends {
   /** The number and size of the sends in the notes, which take up room as if they were in the outbox. */

@@ -9,10 +9,11 @@ import { canonicalKey } from "../crdt/canonical-key.ts";
 import { entryGrowth } from "./cell-draft.ts";
 import { seenInCell, winner } from "../crdt/cell-entry.ts";
 import { copyOf } from "../../model/copy-value.ts";
+import { LeanMap } from "../../model/lean-map.ts";
 import { asCell, asDict, type DictNode, type StateNode } from "../crdt/dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
-import type { RemoveOperation } from "../operation.ts";
+import { pathBelow, type RemoveOperation } from "../operation.ts";
 import type { OperationList } from "../operation-list.ts";
 import { recordOf, setOf, storedInRecord, type RecordFields } from "../crdt/plain-node.ts";
 import { RecordHandle } from "./record-handle.ts";
@@ -30,7 +31,7 @@ interface Change {
 
 export class ElementsDraft implements DraftNode {
   readonly place: Place;
-  #changes: Map<string, Change> | undefined;
+  #changes: LeanMap<string, Change> | undefined;
   #cleared: RemoveOperation | undefined;
 
   constructor(place: Place) {
@@ -107,7 +108,7 @@ export class ElementsDraft implements DraftNode {
     const bytes = entryGrowth + key.length + valueBytes(value);
     this.#count(key, bytes);
     const seen = seenInCell(asCell(this.#committed()?.get(key)), this.place.scope.writer);
-    this.#changes ??= new Map();
+    this.#changes ??= new LeanMap();
     this.#changes.set(key, { value, seen, bytes });
   }
 
@@ -120,7 +121,7 @@ export class ElementsDraft implements DraftNode {
       return;
     }
     const seen = seenInCell(cell, this.place.scope.writer);
-    this.#changes ??= new Map();
+    this.#changes ??= new LeanMap();
     this.#changes.set(key, { value: undefined, seen, bytes: 0 });
   }
 
@@ -146,14 +147,14 @@ export class ElementsDraft implements DraftNode {
 
   collect(operations: OperationList): void {
     if (this.#cleared !== undefined) operations.push(this.#cleared);
-    for (const [key, { value, seen, bytes }] of this.#changes ?? []) {
-      const path = [...this.place.path, key];
+    this.#changes?.forEach(({ value, seen, bytes }, key) => {
+      const path = pathBelow(this.place.path, key);
       operations.push(
         value === undefined
           ? { type: "remove", path, seen, floors: [] }
           : { type: "write", path, seen, value, bytes: bytes - entryGrowth - key.length },
       );
-    }
+    });
   }
 
   plain(): Value {
@@ -198,7 +199,7 @@ export class ElementsDraft implements DraftNode {
   }
 
   #dropChanges(): void {
-    for (const { bytes } of this.#changes?.values() ?? []) this.place.scope.grow(-bytes);
+    this.#changes?.forEach(({ bytes }) => this.place.scope.grow(-bytes));
     this.#changes = undefined;
   }
 

@@ -4,12 +4,13 @@
 import type { MapKind, MapOf, RegisterView } from "../../definition/kinds.ts";
 import type { Value } from "../../model/value.ts";
 import { copyOf } from "../../model/copy-value.ts";
+import { LeanMap } from "../../model/lean-map.ts";
 import { winner } from "../crdt/cell-entry.ts";
 import { asCell, asDict, isPresent, type DictNode, type StateNode } from "../crdt/dict-node.ts";
 import type { AnyKind } from "../any-kind.ts";
 import { Place, type Container, type DraftNode } from "./draft-node.ts";
 import { guardHandles, handedOut } from "./field-handle.ts";
-import type { RemoveOperation } from "../operation.ts";
+import { pathBelow, type RemoveOperation } from "../operation.ts";
 import type { OperationList } from "../operation-list.ts";
 import { plainOfNode, recordOf } from "../crdt/plain-node.ts";
 import { removalAt } from "../crdt/removal.ts";
@@ -21,7 +22,7 @@ export class MapDraft implements DraftNode, Container {
   readonly place: Place;
   readonly #make: MakeDraft;
   readonly childKind: AnyKind;
-  #children: Map<string, DraftNode> | undefined;
+  #children: LeanMap<string, DraftNode> | undefined;
   #removals: Map<string, RemoveOperation> | undefined;
   #cleared: RemoveOperation | undefined;
 
@@ -93,8 +94,8 @@ export class MapDraft implements DraftNode, Container {
     let child = this.#children?.get(key);
     if (child === undefined) {
       const { scope, path } = this.place;
-      child = this.#make(new Place(scope, this.childKind, [...path, key], this));
-      this.#children ??= new Map();
+      child = this.#make(new Place(scope, this.childKind, pathBelow(path, key), this));
+      this.#children ??= new LeanMap();
       this.#children.set(key, child);
     }
     return child;
@@ -114,24 +115,24 @@ export class MapDraft implements DraftNode, Container {
     this.place.scope.noteRemoval(this.place.path);
     this.#cleared ??= removalAt(this.place.scope, this.place.path, this.place.committed());
     this.#removals = undefined;
-    for (const child of this.#children?.values() ?? []) child.reset();
+    this.#children?.forEach((child) => child.reset());
   }
 
   rewrite(): void {
-    for (const child of this.#children?.values() ?? []) child.rewrite?.();
+    this.#children?.forEach((child) => child.rewrite?.());
   }
 
   reset(): void {
     this.#cleared = undefined;
     this.#removals = undefined;
-    for (const child of this.#children?.values() ?? []) child.reset();
+    this.#children?.forEach((child) => child.reset());
   }
 
   collect(operations: OperationList, sequence: number): void {
     if (this.#cleared !== undefined) operations.push(this.#cleared);
     if (this.#removals !== undefined)
       for (const removal of this.#removals.values()) operations.push(removal);
-    for (const child of this.#children?.values() ?? []) child.collect(operations, sequence);
+    this.#children?.forEach((child) => child.collect(operations, sequence));
   }
 
   plain(): Value {
@@ -146,7 +147,7 @@ export class MapDraft implements DraftNode, Container {
 
   #copyOfRegister(key: string, isWritable: boolean): Value | undefined {
     if (!this.has(key)) return undefined;
-    if (this.#children?.has(key) !== true && this.childKind["~schema"] === undefined) {
+    if (this.#children?.get(key) === undefined && this.childKind["~schema"] === undefined) {
       const stored = winner(asCell(this.committedChild(key))!).value;
       if (!isWritable || typeof stored !== "object") return copyOf(stored);
     }
