@@ -51,13 +51,13 @@ export class SenderNames {
     const slot = this.#slots.get(name);
     if (slot !== undefined) to.varint(firstSlot + 2 * slot);
     else if (name === "") to.varint(emptyName);
-    else if (byteLength(name) <= this.#limits.nameBytesMax) this.#define(to, name);
+    else if (fits(name, this.#limits.nameBytesMax)) this.#define(to, name);
     else this.writeInline(to, name);
   }
 
   /** Writes a name without interning it, for names that are unlikely to repeat. */
   writeInline(to: ByteWriter, name: string): void {
-    if (byteLength(name) > inlineNameBytesMax) {
+    if (!fits(name, inlineNameBytesMax)) {
       const most = String(inlineNameBytesMax);
       throw new LatticeError("invalid_argument", `a name is longer than ${most} bytes`);
     }
@@ -130,7 +130,7 @@ export class ReceiverNames {
   }
 }
 
-function byteLength(name: string): number {
+function fits(name: string, bytesMax: number): boolean {
   // A UTF-16 unit takes at most three bytes, so short names need no exact count.
-  return name.length * 3 <= 64 ? name.length : utf8Length(name);
+  return name.length * 3 <= bytesMax || utf8Length(name) <= bytesMax;
 }
