@@ -227,7 +227,14 @@ describe("deployed auth", { concurrency: 2 }, () => {
       /restored, but .* exports auth/,
     );
     const asked = { method: "POST", headers: { "lattice-timeout-ms": "500" } };
-    const refused = await fetch(httpOf(open, "fn/greeter/k1/greet"), asked);
-    assert.match(await refused.text(), /cannot load the deployed code/);
+    // On a busy machine, a call may time out before the node can tell it why it is refused.
+    let refusal = "";
+    await until("a call is told why it is refused", patienceMs, async () => {
+      const response = await fetch(httpOf(open, "fn/greeter/k1/greet"), asked);
+      refusal = await response.text();
+      assert.equal(response.ok, false, refusal);
+      return !refusal.includes("deadline_exceeded");
+    });
+    assert.match(refusal, /cannot load the deployed code/);
   });
 });
