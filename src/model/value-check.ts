@@ -121,26 +121,27 @@ function checkArray(walk: Walk, array: readonly unknown[]): Value {
 function checkRecord(walk: Walk, record: object): Value {
   const source = record as Readonly<Record<string, unknown>>;
   const foreign = !isOrdinary(walk, record);
+  // The keys are listed once, because a getter may change them.
+  const keys = Object.keys(source);
+  count(walk, keys.length);
   let copy: Record<string, Value> | undefined = foreign ? {} : undefined;
-  let index = 0;
-  for (const key in source) {
-    if (!Object.prototype.hasOwnProperty.call(source, key)) continue;
+  for (let index = 0; index < keys.length; index += 1) {
+    const key = keys[index]!;
     walk.keys.push(key);
     const place = index % checkedKeysMax;
     if (key !== checkedKeys[place]) checkedKeys[place] = checkAny(walk, key) as string;
     const item = source[key];
     const checked = item === undefined ? undefined : checkAny(walk, item);
     walk.keys.pop();
-    if (checked === undefined || !Object.is(checked, item)) copy ??= firstEntries(source, index);
+    if (checked === undefined || !Object.is(checked, item))
+      copy ??= pick(source, keys.slice(0, index));
     if (copy !== undefined && checked !== undefined) setProperty(copy, key, checked);
-    index += 1;
   }
-  count(walk, index);
   return copy ?? (source as Readonly<Record<string, Value>>);
 }
 
-function firstEntries(source: object, end: number): Record<string, Value> {
-  return Object.fromEntries(Object.entries(source).slice(0, end));
+function pick(source: Readonly<Record<string, unknown>>, keys: string[]): Record<string, Value> {
+  return Object.fromEntries(keys.map((key) => [key, source[key] as Value]));
 }
 
 /**

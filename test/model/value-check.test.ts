@@ -201,3 +201,18 @@ test("half a character in a key is refused, also after records with other keys a
   ];
   assert.throws(() => checkValue(list, "list"), /list\[2\].*unpaired surrogate/);
 });
+
+test("a getter that replaces itself keeps its field in a copy, and later getters run once", () => {
+  let readCount = 0;
+  const order = {
+    get total(): number {
+      Reflect.deleteProperty(this, "total");
+      return Object.assign(this, { total: 42 }).total;
+    },
+    coupon: undefined,
+    get id() {
+      return ++readCount;
+    },
+  };
+  assert.deepEqual(checkValue(order, "order"), { total: 42, id: 1 });
+});
