@@ -30,6 +30,12 @@ export function utf8Length(text: string): number {
   return bytes;
 }
 
+/** Whether `text` takes at most so many bytes. */
+export function fitsUtf8(text: string, bytesMax: number): boolean {
+  // A UTF-16 unit takes at most three bytes, so short text needs no exact count.
+  return text.length * 3 <= bytesMax || utf8Length(text) <= bytesMax;
+}
+
 function shortLength(text: string): number {
   let bytes = text.length;
   for (let index = 0; index < text.length; index += 1) {

@@ -302,3 +302,12 @@ test("a map of texts is refused with advice", () => {
     message: /pages: a map cannot hold texts/,
   });
 });
+
+test("a field or entry is the same object throughout a turn, whatever else is used", () => {
+  turn(Entity.create("f/k"), 1, (state) => {
+    const handles = () => [state.counter, state.register, state.lines.at("a"), state.deep.at("a")];
+    const before = handles();
+    for (const [index, handle] of handles().entries()) assert.ok(handle === before[index]);
+    assert.ok(state.lines.at("a") !== state.lines.at("b"));
+  });
+});

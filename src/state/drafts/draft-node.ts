@@ -9,7 +9,7 @@ import { unpairedSurrogateAt } from "../../model/names.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
 import type { AnyKind } from "../any-kind.ts";
-import { utf8Length } from "../../codec/utf8.ts";
+import { fitsUtf8 } from "../../codec/utf8.ts";
 import {
   hasSchema,
   readWithSchema,
@@ -18,6 +18,7 @@ import {
   type Site,
 } from "../schemas.ts";
 import { Copies } from "./copies.ts";
+import { handedOut } from "./field-handle.ts";
 import { HiddenColumns } from "./hidden-columns.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import type { Path } from "../operation.ts";
@@ -25,6 +26,7 @@ import type { OperationList } from "../operation-list.ts";
 import type { Scope } from "./scope.ts";
 
 export interface DraftNode {
+  readonly place: Place;
   /** Whether this field or map entry holds anything visible to readers. */
   readonly isPresent: boolean;
   /** Discards this turn's changes to this node and its children. */
@@ -35,8 +37,16 @@ export interface DraftNode {
   rewrite?(): void;
   /** The plain value, this turn's changes included. */
   plain(): Value | undefined;
-  /** The object through which user code accesses this node, such as a `Counter`. */
+  /** Makes an object through which user code accesses this node, such as a `Counter`. */
   handle(isWritable: boolean): unknown;
+}
+
+/** Returns the handle of a node for user code. It is the same object throughout a turn. */
+export function handleOf(node: DraftNode, isWritable: boolean): unknown {
+  const { place } = node;
+  return isWritable
+    ? (place.writableHandle ??= handedOut(node.handle(true), place.kind.kind))
+    : (place.readOnlyHandle ??= handedOut(node.handle(false), place.kind.kind));
 }
 
 /** A container of nodes: a map, or the fields of the entity. */
@@ -49,6 +59,8 @@ export class Place {
   readonly scope: Scope;
   readonly kind: AnyKind;
   readonly path: Path;
+  writableHandle: unknown = undefined;
+  readOnlyHandle: unknown = undefined;
   readonly #container: Container | undefined;
   /** The schema's output for the value that a handler has last read here, or at each key. */
   #outputs: Map<string | undefined, readonly [stored: Value, output: Value]> | undefined;
@@ -164,7 +176,7 @@ export class Place {
     if (typeof key !== "string") throw this.refusal(`a key must be a string, not ${typeOf(key)}`);
     const half = unpairedSurrogateAt(key);
     if (half >= 0) throw this.refusal(`a key has an unpaired surrogate at index ${half}`);
-    if (key.length * 3 <= limits.keyBytesMax || utf8Length(key) <= limits.keyBytesMax) return;
+    if (fitsUtf8(key, limits.keyBytesMax)) return;
     const most = `${limits.keyBytesMax} bytes of UTF-8`;
     throw this.refusal(`a key must not be longer than ${most}`);
   }

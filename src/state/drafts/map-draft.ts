@@ -8,8 +8,8 @@ import { LeanMap } from "../../model/lean-map.ts";
 import { winner } from "../crdt/cell-entry.ts";
 import { asCell, asDict, isPresent, type DictNode, type StateNode } from "../crdt/dict-node.ts";
 import type { AnyKind } from "../any-kind.ts";
-import { Place, type Container, type DraftNode } from "./draft-node.ts";
-import { guardHandles, handedOut } from "./field-handle.ts";
+import { handleOf, Place, type Container, type DraftNode } from "./draft-node.ts";
+import { guardHandles } from "./field-handle.ts";
 import { pathBelow, type RemoveOperation } from "../operation.ts";
 import type { OperationList } from "../operation-list.ts";
 import { plainOfNode, recordOf } from "../crdt/plain-node.ts";
@@ -198,7 +198,7 @@ export class MapHandle implements MapOf<unknown, Value | undefined> {
   at(key: string): unknown {
     this.#draft.place.scope.checkReadable();
     this.#draft.place.checkKey(key);
-    return handedOut(this.#draft.at(key).handle(this.#isWritable), this.#draft.childKind.kind);
+    return handleOf(this.#draft.at(key), this.#isWritable);
   }
 
   delete(key: string): void {

@@ -29,11 +29,11 @@ interface Shared {
 }
 
 export class SharedDraft implements DraftNode {
-  readonly #place: Place;
+  readonly place: Place;
   readonly #kind: SharedKindName;
 
   constructor(place: Place) {
-    this.#place = place;
+    this.place = place;
     this.#kind = place.kind.kind as SharedKindName;
   }
 
@@ -43,7 +43,7 @@ export class SharedDraft implements DraftNode {
 
   /** Discards this turn's edits of all text, list and document fields, which share one document. */
   reset(): void {
-    this.#place.scope.document = undefined;
+    this.place.scope.document = undefined;
   }
 
   /** Does nothing, because `Draft` collects the edits of all document fields together. */
@@ -52,12 +52,12 @@ export class SharedDraft implements DraftNode {
   }
 
   plain(): Value {
-    const { scope, label } = this.#place;
+    const { scope, label } = this.place;
     return plainOfRoot(readDocument(scope)?.share.get(label), sharedTypes[this.#kind]);
   }
 
   handle(isWritable: boolean): Text | List<Value> | Document<Value> {
-    const root = new Location(this.#place, [], isWritable);
+    const root = new Location(this.place, [], isWritable);
     if (this.#kind === "text") return new TextHandle(root);
     return this.#kind === "list" ? new ListHandle(root, toStored) : new DocumentHandle(root);
   }

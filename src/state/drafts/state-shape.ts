@@ -8,9 +8,9 @@ import { DataError } from "../../model/data-error.ts";
 import type { Value } from "../../model/value.ts";
 import { CellDraft } from "./cell-draft.ts";
 import { CounterDraft } from "./counter-draft.ts";
-import { Place, type DraftNode } from "./draft-node.ts";
+import { handleOf, Place, type DraftNode } from "./draft-node.ts";
 import { ElementsDraft } from "./elements-draft.ts";
-import { handedOut, printing } from "./field-handle.ts";
+import { printing } from "./field-handle.ts";
 import { fieldKey, tagOf } from "../crdt/field-tag.ts";
 import { MapDraft } from "./map-draft.ts";
 import { removalAt } from "../crdt/removal.ts";
@@ -177,23 +177,15 @@ function compile(shape: Shape): StateShape {
 export class State {
   readonly #nodes: FieldDrafts;
   readonly #isWritable: boolean;
-  /** The handle that was used last. Making one is slow, and handlers often read a field and then write it. */
-  #handle: unknown = undefined;
-  #handleIndex = -1;
 
   constructor(nodes: FieldDrafts, isWritable: boolean) {
     this.#nodes = nodes;
     this.#isWritable = isWritable;
   }
 
-  static field(state: State, index: number, { kind }: FieldShape): unknown {
-    const { scope } = state.#nodes;
-    scope.checkReadable();
-    if (index !== state.#handleIndex) {
-      state.#handle = handedOut(state.#nodes.at(index).handle(state.#isWritable), kind.kind);
-      state.#handleIndex = index;
-    }
-    return state.#handle;
+  static field(state: State, index: number): unknown {
+    state.#nodes.scope.checkReadable();
+    return handleOf(state.#nodes.at(index), state.#isWritable);
   }
 
   toJSON(): Value {
@@ -219,7 +211,7 @@ function trapsOf(fields: readonly FieldShape[]): ProxyHandler<State> {
   return {
     get(state, name): unknown {
       const index = indexes.get(name);
-      if (index !== undefined) return State.field(state, index, fields[index]!);
+      if (index !== undefined) return State.field(state, index);
       return name === "toJSON" ? () => state.toJSON() : Reflect.get(state, name);
     },
     has: (state, name) => indexes.has(name) || name in state,
@@ -228,7 +220,7 @@ function trapsOf(fields: readonly FieldShape[]): ProxyHandler<State> {
       const index = indexes.get(name);
       if (index === undefined) return undefined;
       return {
-        get: () => State.field(state, index, fields[index]!),
+        get: () => State.field(state, index),
         enumerable: true,
         configurable: true,
       };

@@ -6,7 +6,7 @@
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
-import { utf8Length } from "../../codec/utf8.ts";
+import { fitsUtf8 } from "../../codec/utf8.ts";
 import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { ReceiverNames, SenderNames } from "./link-names.ts";
@@ -114,7 +114,7 @@ export function text(bytesMax: number): Field<string> {
   return {
     bytesMin: 1,
     write(to, value) {
-      if (value.length * 3 > bytesMax && utf8Length(value) > bytesMax) {
+      if (!fitsUtf8(value, bytesMax)) {
         const start = JSON.stringify(value.slice(0, 32));
         const problem = `the string ${start}… is longer than ${bytesMax} bytes`;
         throw new LatticeError("invalid_argument", problem);

@@ -11,7 +11,7 @@
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
-import { utf8Length } from "../../codec/utf8.ts";
+import { fitsUtf8 } from "../../codec/utf8.ts";
 import { LatticeError } from "../../model/error.ts";
 
 /** The limits of the table of interned names, for one direction of one connection. */
@@ -51,13 +51,13 @@ export class SenderNames {
     const slot = this.#slots.get(name);
     if (slot !== undefined) to.varint(firstSlot + 2 * slot);
     else if (name === "") to.varint(emptyName);
-    else if (fits(name, this.#limits.nameBytesMax)) this.#define(to, name);
+    else if (fitsUtf8(name, this.#limits.nameBytesMax)) this.#define(to, name);
     else this.writeInline(to, name);
   }
 
   /** Writes a name without interning it, for names that are unlikely to repeat. */
   writeInline(to: ByteWriter, name: string): void {
-    if (!fits(name, inlineNameBytesMax)) {
+    if (!fitsUtf8(name, inlineNameBytesMax)) {
       const most = String(inlineNameBytesMax);
       throw new LatticeError("invalid_argument", `a name is longer than ${most} bytes`);
     }
@@ -128,9 +128,4 @@ export class ReceiverNames {
     this.#names[slot] = name;
     return name;
   }
-}
-
-function fits(name: string, bytesMax: number): boolean {
-  // A UTF-16 unit takes at most three bytes, so short names need no exact count.
-  return name.length * 3 <= bytesMax || utf8Length(name) <= bytesMax;
 }
