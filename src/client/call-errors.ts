@@ -23,6 +23,11 @@ export type FailedCall = Pick<
   | "attemptsSoFar"
 >;
 
+/** Decodes the `data` of a failure, if it has any. */
+export function dataOf({ data }: FailureMessage): unknown {
+  return data.length > 0 ? decodeValue(data) : undefined;
+}
+
 /** Builds the error for a call that a node refused and that will not be retried. */
 export function failureError(call: FailedCall, failure: FailureMessage): LatticeError {
   const indeterminate = isIndeterminate(call.attemptsSoFar(), failure.indeterminate);
@@ -34,8 +39,8 @@ export function failureError(call: FailedCall, failure: FailureMessage): Lattice
     indeterminate,
     node: failure.node,
     reason: failure.reason ?? failure.message,
-    ...(failure.retryAfterMs > 0 ? { retryAfterMs: failure.retryAfterMs } : {}),
-    ...(failure.data.length > 0 ? { data: decodeValue(failure.data) } : {}),
+    retryAfterMs: failure.retryAfterMs || undefined,
+    data: dataOf(failure),
   };
   const text =
     failure.code === "degraded_offered"

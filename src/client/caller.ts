@@ -24,6 +24,7 @@ import {
   cancelledError,
   crowdedError,
   deadlineError,
+  dataOf,
   failureError,
   heldError,
   linkError,
@@ -257,14 +258,14 @@ export class Caller implements CallOwner {
     if (failure.primary !== "" && failure.primary !== link.node) {
       this.#table.learnPrimary(call.partition, failure.primary);
     }
-    if (failure.code === "late") this.#learnTime(call, failure);
-    if (this.#retry(call, failure, true)) return;
+    const data = dataOf(failure);
+    if (failure.code === "late") this.#learnTime(call, data);
+    if (this.#retry(call, { ...failure, data }, true)) return;
     call.reject(failureError(call, failure));
   }
 
   /** Corrects the client's estimate of the cluster time after a node refused a call as late. */
-  #learnTime(call: PendingCall, { data }: FailureMessage): void {
-    const time = decodeValue(data);
+  #learnTime(call: PendingCall, time: unknown): void {
     if (typeof time === "number") this.#clusterTime.learn(time);
     // A retry computes its end from the corrected time.
     call.endsAt = 0;

@@ -65,6 +65,9 @@ const retryableCodes: ReadonlySet<ErrorCode> = new Set([
   "not_owner",
 ]);
 
+/** The `data` of an `overloaded` that is due to a full outbox, and not to a busy node. */
+export const fullOutbox = "outbox";
+
 /** Marks the errors of every copy of this package. A bundler may give each route its own copy. */
 const brand = Symbol.for("latticework.error");
 

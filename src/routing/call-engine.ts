@@ -68,7 +68,7 @@ export type Hold =
 
 const firstInOrder: CallOrder = { after: 0, keyed: undefined };
 
-export type AttemptFailure = Pick<AttemptEnd, "code" | "indeterminate" | "retryAfterMs">;
+export type AttemptFailure = Omit<AttemptEnd, "othersLeft" | "remainingMs">;
 
 export class CallEngine<C extends Call<C, Target>, Target> {
   readonly #hasUntried: (call: C) => boolean;
@@ -158,9 +158,7 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     const triedBefore = call.tried;
     if (target !== undefined) call.tried = [...triedBefore, target];
     const decision = this.#policy.decide(call.attemptsSoFar(), {
-      code: failure.code,
-      indeterminate: failure.indeterminate,
-      retryAfterMs: failure.retryAfterMs,
+      ...failure,
       othersLeft: this.#hasUntried(call),
       remainingMs: call.deadlineAt - now,
     });

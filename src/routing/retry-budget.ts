@@ -20,12 +20,12 @@ export class RetryBudget {
   }
 
   /**
-   * Takes one retry from the budget. Returns false if none is left, in which case the call must
-   * fail.
+   * Takes a retry, or a fraction of one, from the budget. Returns false if too little is left, in
+   * which case the call must fail.
    */
-  spend(): boolean {
-    if (this.#tokens < 1) return false;
-    this.#tokens -= 1;
+  spend(share = 1): boolean {
+    if (this.#tokens < share) return false;
+    this.#tokens -= share;
     return true;
   }
 }

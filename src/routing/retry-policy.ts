@@ -25,7 +25,7 @@
  * retries. The other kind comes from an outbox, which retries by itself.
  */
 import type { WhenSplit } from "../model/acks.ts";
-import type { ErrorCode } from "../model/error.ts";
+import { fullOutbox, type ErrorCode } from "../model/error.ts";
 import type { Random } from "../model/random.ts";
 import type { FailureCode } from "../wire/messages.ts";
 import { callBackOff, fullJitterMs } from "../model/back-off.ts";
@@ -113,6 +113,8 @@ export interface AttemptEnd {
    */
   readonly indeterminate: boolean;
   readonly retryAfterMs: number;
+  /** The `data` of the error, as a value. */
+  readonly data?: unknown;
   /** Whether an owner is available that the call has not tried since its last back-off. */
   readonly othersLeft: boolean;
   /** Milliseconds to the deadline of the call. */
@@ -174,7 +176,9 @@ export class RetryPolicy {
         call.keepsAge = true;
         return this.#wait(call, end);
       case "overloaded":
-        return !call.isSole && end.remainingMs > end.retryAfterMs && this.#budget.spend()
+        return !call.isSole &&
+          end.remainingMs > end.retryAfterMs &&
+          this.#budget.spend(priceOf(end))
           ? this.#wait(call, end)
           : settle;
       case "indeterminate":
@@ -232,6 +236,14 @@ export class RetryPolicy {
     call.attemptsAtOnce = 0;
     return { type: "wait", delayMs };
   }
+}
+
+/**
+ * How much of the budget a retry takes. A full outbox asks for several short waits, so that its key
+ * is not left idle. These cost one retry for each second, however they are divided.
+ */
+function priceOf({ data, retryAfterMs }: AttemptEnd): number {
+  return data === fullOutbox ? retryAfterMs / 1_000 : 1;
 }
 
 /**

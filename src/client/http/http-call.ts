@@ -18,6 +18,7 @@ import { replyFlags, type FailureMessage, type ReplyMessage } from "../../wire/m
 import {
   cancelledError,
   deadlineError,
+  dataOf,
   failureError,
   linkError,
   type FailedCall,
@@ -270,12 +271,13 @@ export class HttpCall implements FailedCall {
     if (answer === undefined)
       return this.#unanswered(node, { type: "not_sent", problem: "its functions change" });
     if (answer.type === "reply") return answer;
+    const data = dataOf(answer);
     if (answer.code === "late") {
-      this.#cluster.time.learn(decodeValue(answer.data) as number);
+      this.#cluster.time.learn(data as number);
       this.#endsAt = 0;
     }
     this.#problem = answer.message;
-    return { ...answer, error: () => failureError(this, answer) };
+    return { ...answer, data, error: () => failureError(this, answer) };
   }
 
   #refusal(refusal: LatticeError, isByProxy = false): Failure {

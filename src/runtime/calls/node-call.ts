@@ -441,8 +441,8 @@ export class NodeCall
 
   #endedWith(error: LatticeError): void {
     this.#lastFailure = error.message;
-    const { code, indeterminate } = error;
-    this.#ended({ code, indeterminate, retryAfterMs: error.retryAfterMs ?? 0 }, error);
+    const { code, indeterminate, retryAfterMs = 0, data } = error;
+    this.#ended({ code, indeterminate, retryAfterMs, data }, error);
   }
 
   #ended(end: AttemptFailure, error?: LatticeError): void {

@@ -3,7 +3,7 @@
  * turn's own result is kept elsewhere, so few turns have any such changes.
  */
 import { DataError } from "../../model/data-error.ts";
-import { LatticeError } from "../../model/error.ts";
+import { fullOutbox, LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import {
   carriesEvent,
@@ -128,7 +128,7 @@ export class EnvelopeDraft {
     const now = this.#commit.hybridTime;
     const [oldest = logged.oldest] = this.#scope.entity.outbox.pending;
     const retryAfterMs = waitForRoomMs(oldest?.hybridTime ?? now, now);
-    return new LatticeError("overloaded", why, { retryAfterMs });
+    return new LatticeError("overloaded", why, { retryAfterMs, data: fullOutbox });
   }
 
   /** Adds a call that is parked at once, and so needs no room. */

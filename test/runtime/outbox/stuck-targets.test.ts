@@ -83,3 +83,38 @@ test("a full outbox asks for twice the wait that its oldest call has had, up to 
   await cluster.advance(5_000);
   assert.equal(await main.waitMs(), 1_000);
 });
+
+const pauses = [
+  { what: "a target that pauses for 0.9 s", pauseMs: 900, eachMs: 0, loops: 10, calls: 1 },
+  { what: "a target that takes 1 ms for a send", pauseMs: 0, eachMs: 1, loops: 2, calls: 20 },
+];
+for (const { what, pauseMs, eachMs, loops, calls } of pauses)
+  for (const caller of ["client", "node"])
+    test(`the retries of a ${caller} last while a full outbox waits for ${what}`, async () => {
+      const sink = defineFunction({
+        state,
+        handlers: {
+          async take(ctx) {
+            await ctx.sleep(ctx.state.count.value === 0 ? pauseMs : eachMs);
+            ctx.state.count.add(1);
+          },
+        },
+        queries: { count: (ctx) => ctx.state.count.value },
+      });
+      const source = defineFunction({
+        state,
+        handlers: {
+          burst(ctx) {
+            for (let count = 0; count < 200; count++) ctx.send(sink, "s").take();
+          },
+        },
+      });
+      await using cluster = await createTestCluster({ functions: { sink, source }, partitions: 8 });
+      const key = (caller === "client" ? cluster.client : cluster.nodes[0]!).get("source", "a");
+      const loop = async () => {
+        for (let count = 0; count < calls; count++) await key.burst();
+      };
+      await Promise.all(Array.from({ length: loops }, loop));
+      await cluster.advance(5_000);
+      assert.equal(await cluster.client.get("sink", "s").count(), loops * calls * 200);
+    });
