@@ -76,6 +76,15 @@ test("followers apply none of a thousand commits, and hold their keys packed", a
     assert.deepEqual([memory.awakeKeys, memory.packedKeys], [0, keys.length]);
 });
 
+test("an idle follower gives up the room of its tail", async () => {
+  const stage = await open();
+  const largest = () => Math.max(...stage.followers().map(({ memory }) => memory.indexBytes));
+  await stage.addToEach(70);
+  const whileBusy = largest();
+  await stage.time.sleep(120_000);
+  assert.ok(largest() < whileBusy / 4, `${largest()} of ${whileBusy} bytes are left`);
+});
+
 test("a follower that takes over applies its tail", async () => {
   const stage = await open();
   await stage.addToEach(70);
