@@ -44,9 +44,15 @@ export interface DraftNode {
 /** Returns the handle of a node for user code. It is the same object throughout a turn. */
 export function handleOf(node: DraftNode, isWritable: boolean): unknown {
   const { place } = node;
-  return isWritable
-    ? (place.writableHandle ??= handedOut(node.handle(true), place.kind.kind))
-    : (place.readOnlyHandle ??= handedOut(node.handle(false), place.kind.kind));
+  const known = isWritable ? place.writableHandle : place.readOnlyHandle;
+  if (known !== undefined) return known;
+  const handle = node.handle(isWritable);
+  if (isWritable) place.writableHandle = handle;
+  else place.readOnlyHandle = handle;
+  // The guard is slow, and needless for a number or a flag, whose value would spread to nothing too.
+  const { kind } = place.kind;
+  const isScalar = kind === "counter" || kind === "max" || kind === "min" || kind === "flag";
+  return isScalar ? handle : handedOut(handle);
 }
 
 /** A container of nodes: a map, or the fields of the entity. */

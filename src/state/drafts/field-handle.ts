@@ -6,7 +6,6 @@
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { liveState } from "../../model/value-check.ts";
-import type { AnyKind } from "../any-kind.ts";
 
 /** A state handle whose `toJSON` returns its plain value. */
 interface Printable {
@@ -36,11 +35,9 @@ export function guardHandles(
 
 /**
  * Prepares a handle for user code. It has no properties of its own, so `{ ...handle }` would
- * silently be empty. So it gets one, which refuses to be read. That is slow, and needless for a
- * number or a flag, whose value would spread to nothing too.
+ * silently be empty. So it gets one, which refuses to be read.
  */
-export function handedOut<T>(handle: T, kind?: AnyKind["kind"]): T {
-  if (kind === "counter" || kind === "max" || kind === "min" || kind === "flag") return handle;
+export function handedOut<T>(handle: T): T {
   return Object.defineProperty(handle, "(a field of the state)", tripwire);
 }
 
