@@ -23,8 +23,8 @@ import { replyFlags, type FailureMessage, type ReplyMessage } from "../wire/mess
 import {
   cancelledError,
   crowdedError,
-  deadlineError,
   dataOf,
+  deadlineError,
   failureError,
   heldError,
   linkError,

@@ -1,6 +1,7 @@
 /**
  * Limits retries after `overloaded` to a tenth of all calls: retries add load, and without a limit
- * they keep a cluster overloaded after the cause is gone.
+ * they keep a cluster overloaded after the cause is gone. A short wait for a full outbox counts as
+ * a fraction of a retry (`retry-policy.ts`).
  *
  * Source: token bucket of gRPC retry throttling (gRFC A6) and Finagle's `RetryBudget`.
  */

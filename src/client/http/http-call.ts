@@ -17,8 +17,8 @@ import type { CallTerms, HttpAttempt, HttpOutcome } from "../../wire/http-call.t
 import { replyFlags, type FailureMessage, type ReplyMessage } from "../../wire/messages.ts";
 import {
   cancelledError,
-  deadlineError,
   dataOf,
+  deadlineError,
   failureError,
   linkError,
   type FailedCall,
