@@ -10,6 +10,7 @@
 import { stricterAcks, waitsForDisks, type OwnAcks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
 import { earlierRunError } from "../../model/earlier-runs.ts";
+import { noop } from "../../model/empty.ts";
 import { isCutShort, type LatticeError } from "../../model/error.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import { leftRunning } from "../../runtime/context/open-work.ts";
@@ -18,6 +19,7 @@ import { answerMarginMs } from "../../runtime/turns/load-shedder.ts";
 import type { Confirmation } from "../../runtime/turns/ports.ts";
 import type { RootPart } from "../../runtime/turns/transaction-part.ts";
 import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
+import { runsReplacedCode } from "../../runtime/turns/turn-maker.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { StateCommit } from "../../state/commit.ts";
@@ -151,6 +153,11 @@ export class Attempt implements RootPart, CallingPart, Holder, Committed {
     const turn = this.#turn;
     await new Promise<void>((resolve) => (this.#own!.onLocked = () => turn.resume(resolve)));
     turn.checkActive();
+    if (runsReplacedCode(turn)) {
+      // This turn is cut off, and its successor takes the code that was deployed meanwhile.
+      this.#giveWay("again");
+      return new Promise(noop);
+    }
     // A rival that gave way within this step would raise an error, which would count as the handler's.
     const resume = this.#host.runtime.turns.pause();
     try {

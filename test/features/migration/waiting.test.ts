@@ -51,6 +51,19 @@ test("a transaction that waits for another key during a deploy does not escape m
   assert.deepEqual(plainOf(stored("order/{s}1"), orderState), { euros: 6, cents: 600 });
 });
 
+test("a transaction that waits for the locks of its rerun begins with the new code", async () => {
+  const begun: string[] = [];
+  const functionsOf = (release: string) => shopFunctions(1, () => void begun.push(release));
+  const { time, client, node, stored } = await nodeWith(functionsOf("old"));
+  const sale = { order: "{s}1", euros: 1, delayMs: 1_000 };
+  const calls = [client.get("order", "{s}1").charge(sale), client.get("shop", "{s}").sell(sale)];
+  await time.sleep(500);
+  await node.reload(functionsOf("new"));
+  await time.settled(Promise.all(calls));
+  assert.deepEqual(begun, ["old", "new"]);
+  assert.equal(plainOf(stored("order/{s}1"), orderState).euros, 2);
+});
+
 const state = { rings: crdt.counter() };
 type Context = HandlerContext<typeof state>;
 const stall = (ctx: Context) => ctx.sleep(1_000);
