@@ -7,6 +7,7 @@ import { decodeValue } from "../codec/value-bytes.ts";
 import type { HandleWatch } from "../definition/calling/handle.ts";
 import type { Watch, WatchRequest } from "../definition/calling/watch.ts";
 import { LatticeError } from "../model/error.ts";
+import { detailsOfData } from "../model/inner-refusal.ts";
 import { clientLimits } from "../model/client-limits.ts";
 import { broadcastsOperation, eventsOperation, searchOperation } from "../model/readings.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
@@ -162,7 +163,7 @@ export class Watches {
   }
 
   #targetOf({ functionName, key, query, input, principal, options }: HandleWatch): WatchTarget {
-    const { table, platform, partitionOf } = this.#options;
+    const { table, links, platform, partitionOf } = this.#options;
     const entry = catalogueEntry(table, functionName);
     if (
       entry.stateless &&
@@ -170,7 +171,10 @@ export class Watches {
     ) {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
-    if (query !== undefined && query !== broadcastsOperation) checkQuery(entry, query);
+    // A node may also watch internal queries, which the catalogue leaves out.
+    const isChecked =
+      query === broadcastsOperation || (links.isOfNode && typeof query === "string");
+    if (query !== undefined && !isChecked) checkQuery(entry, query);
     return {
       functionName,
       key,
@@ -362,7 +366,8 @@ function checkQuery(entry: CatalogueEntry, query: unknown): void {
 function refusal(target: WatchTarget, end: WatchEndMessage): LatticeError {
   const { functionName, key, field } = target;
   const { reason = end.message } = end;
-  const details = { function: functionName, key, reason, data: end.data && decodeValue(end.data) };
+  const carried = detailsOfData(end.code, end.data && decodeValue(end.data));
+  const details = { function: functionName, key, reason, ...carried };
   const what = `${functionName}/${key} ${field === "" ? "watch" : `watch of ${field}`}`;
   // A node that forwards the watch has named it already.
   const message = end.message.startsWith(what) ? end.message : `${what}: ${end.message}`;

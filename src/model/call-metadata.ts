@@ -37,6 +37,11 @@ export interface CallMetadata {
   /** The id of the principal on whose behalf the call is made; "" for none. */
   readonly principal: string;
   /**
+   * The id of the user whose request a route serves with a trusted call that has an idempotency key; ""
+   * for none. No other user is given that call's result.
+   */
+  readonly user: string;
+  /**
    * Whether the call comes from an entity's outbox. If so, `caller` names that entity and its
    * writer id.
    */
@@ -80,6 +85,7 @@ export const plainMetadata: CallMetadata = Object.freeze({
   path: "",
   endsAt: 0,
   principal: "",
+  user: "",
   outbox: false,
   acks: undefined,
   whenSplit: undefined,
@@ -105,6 +111,7 @@ interface Options {
 
 /** Who makes a call. */
 interface CallOrigin extends Pick<CallMetadata, "principal" | "inSession"> {
+  readonly user?: string | undefined;
   /** Whether the caller's session needs a majority's word on the partition, even for a handler. */
   readonly mustConfirm?: boolean | undefined;
 }
@@ -123,6 +130,7 @@ export function metadataOfCall(
     path: name.path,
     endsAt: name.endsAt,
     principal: behalf.principal,
+    user: behalf.user ?? "",
     outbox: false,
     acks: options.acks,
     whenSplit: options.whenSplit,
@@ -157,6 +165,7 @@ export function metadataOfAsk(
     path: name.path,
     endsAt: name.endsAt,
     principal: asking.principal,
+    user: "",
     outbox: false,
     // What a durable call has awaited must not be lost either.
     acks: turn.acks === "durable" ? "durable" : undefined,
@@ -182,6 +191,7 @@ export function metadataOfStage(name: CallName, before: CallMetadata): CallMetad
     path: name.path,
     endsAt: name.endsAt,
     principal: before.principal,
+    user: "",
     outbox: false,
     acks: before.acks,
     whenSplit: before.whenSplit,
@@ -210,6 +220,7 @@ export function metadataOfSend(
     path: name.path,
     endsAt: name.endsAt,
     principal: sent.principal ?? "",
+    user: "",
     outbox: true,
     acks: delivery.acks,
     whenSplit: delivery.whenSplit,

@@ -68,6 +68,9 @@ export const permissions: readonly Permission[] = [
 /** The start of the ids under which webhooks call. */
 export const webhookPrefix = "webhook:";
 
+/** Stands for a request's sender whom `auth` has refused. Neither a user nor a webhook can have this id. */
+export const refusedUser = webhookPrefix;
+
 /** The way out for a principal without grants. */
 export const grantsAdvice =
   'give it grants: [{ may: ["call", "query", "watch"] }] to use all functions, or [] to use none';

@@ -23,6 +23,7 @@ export const callFlags = {
    */
   readCount: 512,
   piped: 4096,
+  user: 8192,
 } as const;
 
 /** The bytes that encode the named `acks`. No partition has this many replicas. */
@@ -38,7 +39,8 @@ export function flagsOf({ metadata, degradedAllowed, retry, piped, order }: Call
     (retry ? callFlags.retry : 0) |
     (metadata.inSession ? callFlags.session : 0) |
     readFlags(metadata.readFrom) |
-    (piped ? callFlags.piped : 0)
+    (piped ? callFlags.piped : 0) |
+    (metadata.user === "" ? 0 : callFlags.user)
   );
 }
 

@@ -366,6 +366,7 @@ const fields: Fields = {
       path: text,
       endsAt: count,
       principal: name,
+      user: name,
       outbox: flag,
       acks: fc.constantFrom<Acks | undefined>(undefined, "all", 1, 7),
       whenSplit: fc.constantFrom<WhenSplit | undefined>(undefined, "serve", "refuse"),

@@ -42,6 +42,7 @@ export type Handle<F, D = false, I = false> =
           HandleCalls<Q, D, I> &
           HandleMembers<F, D, I> &
           HandleWatching<S, Q> &
+          InternalWatching<Q, I extends true ? Exclude<keyof Q, PublicName<Q>> : never> &
           HandleEvents<EventOf<F>> &
           HandleBroadcasts<S, keyof H | keyof Q>
       : UntypedHandle<F, D, I>
@@ -101,6 +102,11 @@ type HandleWatching<S, Q> =
          */
         watch<K extends PublicName<Q>>(query: K, ...input: Arguments<Q[K]>): Watch<Result<Q[K]>>;
       };
+
+/** Lets callers in a node's process watch the internal queries named `N`. */
+type InternalWatching<Q, N extends keyof Q> = [N] extends [never]
+  ? unknown
+  : { watch<K extends N>(query: K, ...input: Arguments<Q[K]>): Watch<Result<Q[K]>> };
 
 /** The members for reading events, which a handle has only if its function declares any. */
 type HandleEvents<E> = [E] extends [never]
@@ -220,6 +226,8 @@ export interface HandleCall {
    * only on the first call.
    */
   readonly laterStages?: readonly string[];
+  /** The user whose request a route serves with this call, as in `CallMetadata`. */
+  readonly user?: string | undefined;
 }
 
 export interface HandleWatch extends WatchRequest {

@@ -6,6 +6,7 @@ import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/err
 import type { Value } from "../../model/value.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import { attemptIdOf, type BranchName, type PartAnswer, type PartRequest } from "./messages.ts";
+import { dataToSend, detailsOfData } from "../../model/inner-refusal.ts";
 
 const earlierRuns = ["unknown", "noted", "forced"] as const;
 const answerTypes = ["ok", "refused", "failed", "fatal", "gone", "unlocked"] as const;
@@ -122,14 +123,20 @@ export function decodeAnswer(bytes: Uint8Array): PartAnswer {
 }
 
 function encodeError(error: LatticeError): Uint8Array {
-  const { code, message, reason, key, call, data, retryAfterMs } = error;
+  const { code, message, reason, key, call, retryAfterMs } = error;
+  const data = dataToSend(error);
   const details = { function: error.function, reason, key, call, data, retryAfterMs };
   const present = Object.entries(details).filter(([, detail]) => detail !== undefined);
   return encodeValue([code, message, Object.fromEntries(present)] as Value);
 }
 
 function decodeError(bytes: Uint8Array): LatticeError {
-  return new LatticeError(...(decodeValue(bytes) as [ErrorCode, string, ErrorDetails]));
+  const [code, message, { data, ...details }] = decodeValue(bytes) as [
+    ErrorCode,
+    string,
+    ErrorDetails,
+  ];
+  return new LatticeError(code, message, { ...details, ...detailsOfData(code, data) });
 }
 
 function writeTexts(texts: readonly string[]): void {

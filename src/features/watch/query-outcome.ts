@@ -1,6 +1,7 @@
 /** Converts the end of a watched query's run into what happens to its watches. */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { distinctReason, type LatticeError } from "../../model/error.ts";
+import { dataToSend } from "../../model/inner-refusal.ts";
 import type { Value } from "../../model/value.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import type { QueryOutcome, WatchFailure } from "./subscriptions/watchers.ts";
@@ -19,7 +20,8 @@ export function failedOutcome(error: LatticeError, isStuck = false): QueryOutcom
 }
 
 export function watchFailureOf(error: LatticeError): WatchFailure {
-  const { code, message, data } = error;
+  const { code, message } = error;
+  const data = dataToSend(error);
   return {
     code,
     message,

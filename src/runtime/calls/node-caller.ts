@@ -262,7 +262,7 @@ export class NodeCaller implements Calls {
       input: bytes,
       metadata: metadataOfCall(
         name,
-        { principal, inSession: session !== undefined, mustConfirm },
+        { principal, user: call.user, inSession: session !== undefined, mustConfirm },
         options,
         isQuery,
       ),

@@ -8,6 +8,7 @@ import type { NodeId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { Principal } from "../../model/principal.ts";
 import { distinctReason, LatticeError, type ErrorCode } from "../../model/error.ts";
+import { dataToSend, detailsOfData } from "../../model/inner-refusal.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
@@ -207,7 +208,7 @@ export function errorOf(
     key,
     call: failure.call === "" ? undefined : failure.call,
     ...(failure.retryAfterMs > 0 ? { retryAfterMs: failure.retryAfterMs } : {}),
-    ...(failure.data.length > 0 ? { data: decodeValue(failure.data) } : {}),
+    ...(failure.data.length > 0 ? detailsOfData(code, decodeValue(failure.data)) : {}),
   });
 }
 
@@ -218,6 +219,7 @@ export function failureOf(
   node: NodeId,
   primary: NodeId = "",
 ): FailureMessage {
+  const data = dataToSend(error);
   return {
     type: "failure",
     id,
@@ -228,7 +230,7 @@ export function failureOf(
     node,
     primary,
     call: error.call ?? "",
-    data: error.data === undefined ? noBytes : encodeValue(error.data as Value),
+    data: data === undefined ? noBytes : encodeValue(data as Value),
     ...distinctReason(error),
   };
 }

@@ -23,13 +23,14 @@ import {
   type WelcomeMessage,
 } from "../../wire/messages.ts";
 import type { HookLists } from "../hooks.ts";
-import { anybody, type Access } from "./access.ts";
+import { anybody, ofNodes, type Access } from "./access.ts";
 import { ClientLogin } from "./client-login.ts";
 import { failureOf } from "../calls/served-call.ts";
 import type { Routes } from "../cluster/routes.ts";
 import { ConnectionCalls, type ConnectionServices } from "./connection-calls.ts";
 import type { ConnectedClient } from "./connected-client.ts";
 import { announceLargeFrames } from "./large-frames.ts";
+import { noBytes } from "../../model/empty.ts";
 
 /**
  * The maximum number of bytes queued for a slow client before changes are replaced by a single
@@ -133,7 +134,7 @@ export class ClientSessions {
     return new Promise((resolve) => {
       const send = (answer: Message): undefined => {
         this.#singles.delete(end);
-        resolve(answer as ReplyMessage | FailureMessage);
+        resolve(withoutInnerRefusal(answer) as ReplyMessage | FailureMessage);
       };
       const end = (): void => {
         const error = new LatticeError("unavailable", `${self} has left`, { indeterminate: true });
@@ -229,7 +230,7 @@ export class ClientSessions {
       inFlight: new ConnectionCalls({
         node: "",
         services: this.#options,
-        send: (message) => write(channel, message),
+        send: (message) => write(session, message),
         hasRoom: () => channel.hasRoom(),
       }),
     };
@@ -266,7 +267,7 @@ export class ClientSessions {
    */
   push(link: number, message: Message): LatticeError | undefined {
     const session = this.#sessions.get(link);
-    return session && write(session.channel, message);
+    return session && write(session, message);
   }
 
   /** Whether a client's connection is open and has room for more messages. */
@@ -363,14 +364,23 @@ function become(session: Session, principal: Principal): void {
 }
 
 /** Sends a message, and returns a `LatticeError` instead of throwing it. */
-function write(channel: MessageChannel, message: Message): LatticeError | undefined {
+function write({ channel, principal }: Session, message: Message): LatticeError | undefined {
   try {
-    channel.send(message);
+    channel.send(principal === ofNodes ? message : withoutInnerRefusal(message));
     return undefined;
   } catch (error) {
     if (error instanceof LatticeError) return error;
     throw error;
   }
+}
+
+/** Takes from a `handler_error` the refusal that has caused it, which only code on the nodes may see. */
+function withoutInnerRefusal(message: Message): Message {
+  if (message.type === "failure" && message.code === "handler_error")
+    return { ...message, data: noBytes };
+  if (message.type !== "watch-end" || message.code !== "handler_error") return message;
+  const { data: _, ...rest } = message;
+  return rest;
 }
 
 /** Adds to a welcome who the client is, and whether a cookie could have decided that. */

@@ -290,8 +290,9 @@ const nodeMadeInside = /[\t\n]/;
 function checkClientCall(call: CallMessage, trusted: string): void {
   const oversized = oversizedInput(call);
   if (oversized !== undefined) throw oversized;
-  const { outbox, chain, readTag } = call.metadata;
+  const { outbox, user, chain, readTag } = call.metadata;
   if (outbox) throw reserved("the flag `outbox`");
+  if (user !== "") throw reserved("the flag `user`");
   if (chain.length > 0 || readTag !== "") throw reserved("a chain of calls");
   if (call.piped && isInternalName(call.operation))
     throw reserved(`the operation ${call.operation.slice(0, 64)}`);

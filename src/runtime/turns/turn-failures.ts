@@ -15,6 +15,7 @@ import {
   type ErrorCode,
   type ErrorDetails,
 } from "../../model/error.ts";
+import { dataToSend, detailsOfData, innerRefusal } from "../../model/inner-refusal.ts";
 import { limits } from "../../model/limits.ts";
 import { shortened } from "../../model/shown.ts";
 import type { Logger } from "../../platform/platform.ts";
@@ -162,6 +163,11 @@ export function numberReused(turn: Turn): LatticeError {
   return turnError(turn, "invalid_argument", why);
 }
 
+export function keyOfOtherUser(turn: Turn): LatticeError {
+  const why = "this idempotency key was used before for another user";
+  return turnError(turn, "invalid_argument", `${why}: begin such keys with the user's id`);
+}
+
 export function answeredLongAgo(turn: Turn): LatticeError {
   const why = "a late duplicate of a call that its caller already has the answer to";
   return turnError(turn, "failed_precondition", `${why}; it was not run again`);
@@ -304,7 +310,25 @@ export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean)
     code !== undefined && code !== "invalid_argument" && code !== "too_large"
       ? "; an uncaught refusal stays private: to pass it on, catch it and call ctx.fail"
       : "";
-  return turnError(turn, "handler_error", message + advice, exposeErrors ? { cause: thrown } : {});
+  const cause = innerRefusalOf(thrown, code !== undefined) ?? (exposeErrors ? thrown : undefined);
+  return turnError(turn, "handler_error", message + advice, { cause });
+}
+
+/**
+ * Returns a copy of the refusal that has made a handler fail, however deep in its calls that was.
+ * @param isRefusal whether the handler has thrown the refusal itself
+ */
+function innerRefusalOf(thrown: unknown, isRefusal: boolean): LatticeError | undefined {
+  try {
+    if (!(thrown instanceof LatticeError)) return undefined;
+    if (!isRefusal) return detailsOfData(thrown.code, dataToSend(thrown)).cause as LatticeError;
+    const { code, message, reason, key, call, data } = thrown;
+    const details = { code, message, reason, function: thrown.function, key, call, data };
+    return innerRefusal(coerceValue(details)!);
+  } catch {
+    // The handler may have changed the error, or made it up.
+    return undefined;
+  }
 }
 
 /**

@@ -121,6 +121,7 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
     path.write(to, metadata.path);
   }
   if (call.order !== undefined) writeOrder(to, call.order);
+  if (metadata.user !== "") names.writeInline(bytes, metadata.user);
   if (acks !== 0) bytes.u8(acks);
   if ((present & parts.age) !== 0) {
     bytes.varint(metadata.ageTime);
@@ -163,6 +164,7 @@ export function readCall(from: Incoming): CallMessage {
   const timeoutMs = bytes.varint();
   const protection = readProtection(from, (present & parts.protection) !== 0);
   const order = (flags & callFlags.order) === 0 ? undefined : readOrder(from);
+  const user = (flags & callFlags.user) === 0 ? "" : names.read(bytes);
   const acks = (present & parts.acks) === 0 ? undefined : acksOf(bytes.u8());
   const hasAge = (present & parts.age) !== 0;
   const ageTime = hasAge ? bytes.varint() : 0;
@@ -183,6 +185,7 @@ export function readCall(from: Incoming): CallMessage {
       path: protection.path,
       endsAt: protection.endsAt,
       principal: from.principal ?? rare.principal,
+      user,
       outbox: (flags & callFlags.outbox) !== 0,
       acks,
       whenSplit: whenSplitOf(flags),

@@ -28,6 +28,7 @@ import { valuesOf } from "../indexed-values.ts";
 import type { Indexes } from "../indexes.ts";
 import { queryOf } from "../query-of.ts";
 import { matches, type Query } from "../query/query.ts";
+import { dataToSend } from "../../../model/inner-refusal.ts";
 
 export const batchOperation: RequestName<Batch, readonly KeyOutcome[]> = "(queries)";
 /** How many queries of a batch may be unanswered at once. It bounds the work that a full page wastes. */
@@ -258,7 +259,9 @@ function isMatching(
   return matches(search, { key, ...valuesOf(draft!, operation.function, options) });
 }
 
-export function failureOf({ code, message, retryable, data }: LatticeError): KeyFailure {
+export function failureOf(error: LatticeError): KeyFailure {
+  const { code, message, retryable } = error;
+  const data = dataToSend(error);
   return { type: "failed", code, message, retryable, ...(data !== undefined && { data }) };
 }
 

@@ -22,6 +22,7 @@ import {
   type Origin,
 } from "./batch.ts";
 import { ReusedKeys } from "./reused-keys.ts";
+import { detailsOfData } from "../../../model/inner-refusal.ts";
 
 export interface Results {
   readonly items: { readonly key: string; readonly result?: Value }[];
@@ -211,6 +212,11 @@ function errorOf(
 ): LatticeError {
   const named = message.startsWith(name) ? message : `${name}: ${message}`;
   const build = (): LatticeError =>
-    new LatticeError(code, named, { function: functionName, key, data, reason: message });
+    new LatticeError(code, named, {
+      function: functionName,
+      key,
+      reason: message,
+      ...detailsOfData(code, data),
+    });
   return code === "overloaded" ? withoutStack(build) : build();
 }
