@@ -85,7 +85,7 @@ exports.layers = {
     imports: ["platform/node"],
     globals: ["Buffer"],
     builtins: ["*", "http", "https", "http2", "net", "tls", "dgram"],
-    libraries: ["ws", "@remix-run/node-fetch-server"],
+    libraries: ["ws"],
   },
   membership: { imports: ["model", "wire", "codec/utf8"], ...pure },
   replication: { imports: ["model", "wire", "ring", "state"], ...pure },

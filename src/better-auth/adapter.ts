@@ -1,7 +1,7 @@
 /** Serves the operations of a Better Auth adapter from a `Store`. */
 import type { BetterAuthOptions } from "better-auth";
 import type { CustomAdapter, DBAdapter, JoinConfig } from "better-auth/adapters";
-import { LatticeError } from "latticework";
+import { LatticeError, type AuthContext, type RouteContext } from "latticework";
 import { DirectStore } from "./direct-store.ts";
 import { checkedLibrary, type Library } from "./library.ts";
 import { Reads, type Read } from "./reads.ts";
@@ -19,9 +19,14 @@ export interface AuthHost {
   get(name: "authStore", key: string): unknown;
 }
 
+/** The key under which the `ctx` of a route or of `auth` has a client that outlasts it (`node/lasting-client.ts`). */
+const lastingClient = Symbol.for("latticework.lastingClient");
+
 /**
  * Makes the `database` of Better Auth. If the nodes have `auth`, a client's principal must be
  * `authServer`; its calls fail with `permission_denied` otherwise.
+ * @param host may also be the `ctx` of a route or of `auth`. The adapter then lasts as long as the node, and can
+ *   serve all requests. While `auth` uses it, it only reads
  * @throws LatticeError `failed_precondition` if the installed version of Better Auth is too old
  * @example
  * ```ts
@@ -33,9 +38,12 @@ export interface AuthHost {
  * export const auth = betterAuth({ database: latticeworkAdapter(client) });
  * ```
  */
-export function latticeworkAdapter(host: AuthHost): (options: BetterAuthOptions) => DBAdapter {
+export function latticeworkAdapter(
+  host: AuthHost | RouteContext | AuthContext,
+): (options: BetterAuthOptions) => DBAdapter {
   const library = checkedLibrary();
-  const door = ((key) => host.get("authStore", key)) as Door;
+  const client = ((host as { [lastingClient]?: unknown })[lastingClient] ?? host) as AuthHost;
+  const door = ((key) => client.get("authStore", key)) as Door;
   return (options) => {
     let site: Site | undefined;
     const stores = new WeakMap<object, Store>();

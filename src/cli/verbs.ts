@@ -68,6 +68,10 @@ export const verbs: readonly Verb[] = [
         says: "port of the first node; the others use the next ports",
         default: "7400",
       },
+      {
+        flags: "--routes-port <port>",
+        says: "second port of the first node, only for your routes; the others use the next ports",
+      },
       join,
       cluster,
       {
@@ -90,6 +94,7 @@ export const verbs: readonly Verb[] = [
     isHidden: true,
     options: [
       { flags: "--port <port>", says: "port" },
+      { flags: "--routes-port <port>", says: "port of the routes" },
       { flags: "--data-dir <folder>", says: "data folder of this node" },
       join,
       cluster,
@@ -249,6 +254,10 @@ export const verbs: readonly Verb[] = [
     options: settings([
       { flags: "--host <address>", says: "address to listen on", default: "127.0.0.1" },
       { flags: "--port <port>", says: "port to listen on; 0 picks a free port", default: "7400" },
+      {
+        flags: "--routes-port <port>",
+        says: "second port, which serves only your routes and webhooks",
+      },
       join,
       cluster,
       {

@@ -153,7 +153,7 @@ export async function connectWith<F>(
       : send(request);
   const source: HandleCallee = { call, watch, lacks };
   const client = {
-    ...searcherOf<F>(source, () => connection.boundToUser(call)),
+    ...searcherOf<F>({ ...source, bound: () => connection.boundToUser(call) }),
     get: <N extends keyof F & string>(functionName: N, key: string) => {
       checkKey(key);
       return handleOf(source, functionName, key) as HandleOf<F, N>;

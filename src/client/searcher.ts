@@ -5,7 +5,7 @@
 import { searchOptionsOf, type CallOptions } from "../definition/calling/call-options.ts";
 import type { HandleCallee } from "../definition/calling/handle.ts";
 import type { Watch } from "../definition/calling/watch.ts";
-import { holdersOf } from "./holders.ts";
+import { holderOf } from "./holders.ts";
 import { invalid, isRecord } from "../definition/checks/options.ts";
 import type { KeyResult } from "../definition/pages.ts";
 import type {
@@ -30,98 +30,105 @@ interface Search {
   readonly options: CallOptions;
 }
 
-/** @param bound returns the `call` for all the requests of one loop or one `queryMany` */
-export function searcherOf<F, I extends boolean = false>(
-  { call, watch }: Pick<HandleCallee, "call" | "watch">,
-  bound = () => call,
-): Searcher<F, I> {
-  const asker =
-    (send = bound()) =>
-    (search: Search): Promise<unknown> =>
-      send({ key: "*", operation: searchOperation, ...search });
+/** Makes the calls and watches of searches. */
+export interface SearchCallee extends Pick<HandleCallee, "call" | "watch"> {
+  /** Returns the `call` for all the requests of one loop or one `queryMany`. @default `call` */
+  readonly bound?: (() => HandleCallee["call"]) | undefined;
+}
 
-  // The key only selects a node. Equal searches get the same key, so that they are evaluated once.
-  const live = (search: Search) => () => {
-    const key = `*${hashText(JSON.stringify(search.input)).toString(36)}`;
-    return watch({ ...search, key, query: searchOperation });
-  };
-
-  const pending = (search: Search) =>
-    Object.assign(
-      lazily(() => asker()(search)),
-      { watch: live(search) },
-    );
-
-  const all = (search: Search, told: Omissions = {}) =>
-    Object.assign(told, {
-      async *[Symbol.asyncIterator]() {
-        const ask = asker();
-        let rest: Search | undefined = search;
-        told.leftOut = told.missing = undefined;
-        for (let next: Promise<unknown> | undefined = ask(search); rest !== undefined;) {
-          const page = (await next) as SearchPage<unknown>;
-          noteOmissions(told, page);
-          rest = behind(rest, page);
-          // The nodes work on the next page while this one is read; a reader who leaves never awaits it.
-          next = rest && ask(rest);
-          next?.catch(() => undefined);
-          for (const item of page.items) yield item;
-        }
-      },
+/** The members of a `Searcher`, each with its callee as a first argument. */
+export const searches = {
+  keys: (callee: SearchCallee, name: string, options?: Options) =>
+    all(callee, searchOf("keys", name, {}, options)),
+  find(callee: SearchCallee, name: string, where: unknown, options?: Options) {
+    const search = searchOf("find", name, where, options);
+    const limit = options?.limit === 0 ? 0 : 1;
+    const one = (): Search => withOptions(search, { ...search.input.options, limit });
+    const matches: Omissions & Record<string, unknown> = {
+      first: (): Promise<unknown> => collected(callee, one(), matches).then(([match]) => match),
+      toArray: (): Promise<unknown> => collected(callee, search, matches),
+      page: (read: unknown = {}) => pending(callee, reading(search, "page", read)),
+      watch: () => listsOf(watched(callee, search)),
+    };
+    return all(callee, search, matches);
+  },
+  total(callee: SearchCallee, name: string, given?: Options) {
+    const { where, ...options } = { where: {}, ...given };
+    return pending(callee, searchOf("total", name, where, options));
+  },
+  queryMany(
+    callee: SearchCallee,
+    name: string,
+    keys: unknown,
+    ...[query, input, options]: [string, unknown, Options?]
+  ) {
+    const ask = askerOf(callee);
+    return allResults(keys, (some) => {
+      const search = searchOf("queryMany", name, {}, options);
+      return ask(reading(search, "queryMany", { keys: some, query, input }));
     });
+  },
+  holderOf,
+};
 
-  // This chains the promises of the calls, because those of a handler cannot crash its node if
-  // they fail unawaited, whereas that of an `async` function could.
-  const collected = (search: Search, told: Omissions): Promise<unknown[]> => {
-    const ask = asker();
-    const items: unknown[] = [];
-    const own: Omissions = {};
-    const readOn = (part: Search): Promise<unknown[]> =>
-      ask(part).then((answer) => {
-        const page = answer as SearchPage<unknown>;
-        const rest = behind(part, page);
-        items.push(...page.items);
-        Object.assign(told, noteOmissions(own, page));
-        return rest ? readOn(rest) : withOmissions(items, own);
-      });
-    return readOn(search);
-  };
+export function searcherOf<F, I extends boolean = false>(callee: SearchCallee): Searcher<F, I> {
+  const members = Object.entries<(callee: SearchCallee, ...rest: never[]) => unknown>(searches);
+  const bound = members.map(([name, search]) => [name, search.bind(undefined, callee)]);
+  return Object.fromEntries(bound) as Searcher<F, I>;
+}
 
-  const searcher = {
-    ...holdersOf(call),
-    keys: (name: string, options?: Options) => all(searchOf("keys", name, {}, options)),
-    find(name: string, where: unknown, options?: Options) {
-      const search = searchOf("find", name, where, options);
-      const page = (read: unknown = {}) => pending(reading(search, "page", read));
-      const one = withOptions(search, {
-        ...search.input.options,
-        limit: options?.limit === 0 ? 0 : 1,
-      });
-      const matches: Omissions & Record<string, unknown> = {
-        first: (): Promise<unknown> => collected(one, matches).then(([match]) => match),
-        toArray: (): Promise<unknown> => collected(search, matches),
-        page,
-        watch: () => listsOf(live(search)()),
-      };
-      return all(search, matches);
-    },
-    total(name: string, given?: Options) {
-      const { where, ...options } = { where: {}, ...given };
-      return pending(searchOf("total", name, where, options));
-    },
-    queryMany(
-      name: string,
-      keys: unknown,
-      ...[query, input, options]: [string, unknown, Options?]
-    ) {
-      const ask = asker();
-      return allResults(keys, (some) => {
-        const search = searchOf("queryMany", name, {}, options);
-        return ask(reading(search, "queryMany", { keys: some, query, input }));
-      });
-    },
-  };
-  return searcher as unknown as Searcher<F, I>;
+function askerOf({ call, bound }: SearchCallee): (search: Search) => Promise<unknown> {
+  const send = bound?.() ?? call;
+  return (search) => send({ key: "*", operation: searchOperation, ...search });
+}
+
+function watched({ watch }: SearchCallee, search: Search): Watch<unknown> {
+  // The key only selects a node. Equal searches get the same key, so that they are evaluated once.
+  const key = `*${hashText(JSON.stringify(search.input)).toString(36)}`;
+  return watch({ ...search, key, query: searchOperation });
+}
+
+function pending(callee: SearchCallee, search: Search): object {
+  const result = lazily(() => askerOf(callee)(search));
+  return Object.assign(result, { watch: () => watched(callee, search) });
+}
+
+function all(callee: SearchCallee, search: Search, told: Omissions = {}): object {
+  return Object.assign(told, { [Symbol.asyncIterator]: () => itemsOf(callee, search, told) });
+}
+
+async function* itemsOf(callee: SearchCallee, search: Search, told: Omissions): AsyncGenerator {
+  const ask = askerOf(callee);
+  let rest: Search | undefined = search;
+  told.leftOut = told.missing = undefined;
+  for (let next: Promise<unknown> | undefined = ask(search); rest !== undefined;) {
+    const page = (await next) as SearchPage<unknown>;
+    noteOmissions(told, page);
+    rest = behind(rest, page);
+    // The nodes work on the next page while this one is read; a reader who leaves never awaits it.
+    next = rest && ask(rest);
+    next?.catch(() => undefined);
+    for (const item of page.items) yield item;
+  }
+}
+
+/**
+ * Reads all pages. This chains the promises of the calls, because those of a handler cannot crash its
+ * node if they fail unawaited, whereas that of an `async` function could.
+ */
+function collected(callee: SearchCallee, search: Search, told: Omissions): Promise<unknown[]> {
+  const ask = askerOf(callee);
+  const items: unknown[] = [];
+  const own: Omissions = {};
+  const readOn = (part: Search): Promise<unknown[]> =>
+    ask(part).then((answer) => {
+      const page = answer as SearchPage<unknown>;
+      const rest = behind(part, page);
+      items.push(...page.items);
+      Object.assign(told, noteOmissions(own, page));
+      return rest ? readOn(rest) : withOmissions(items, own);
+    });
+  return readOn(search);
 }
 
 /** Returns the search for what follows one of its pages, or `undefined` if that was the last. */

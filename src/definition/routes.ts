@@ -10,16 +10,18 @@ import { defineFunction } from "./define-function.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { FunctionOptions } from "./function-options.ts";
 import type { NodeClient } from "./node-client.ts";
-import { webhookOf, type WebhookDefinition } from "./webhook.ts";
+import type { WebhookDefinition } from "./webhook.ts";
 
 /**
  * The `ctx` of a route: a trusted client inside the node, which needs no grants and may call internal
- * handlers. It stays usable while the response streams, and its watches end with the response.
+ * handlers. It stays usable after the response, unless the route has missed its deadline. Its watches end
+ * with the response, and one that begins later throws `cancelled`.
  */
 export interface RouteContext extends NodeClient {
   /**
    * Asks the node's `auth` who has sent a request, and resolves with `undefined` if that refuses. The
    * cookies are left out if the request's origin is not allowed. A node without `auth` admits everybody.
+   * When the admitted user's login ends, so do the request's watches and its WebSocket.
    * @throws LatticeError `unavailable` if the credentials cannot be checked now
    */
   readonly authenticate: (request: Request) => Promise<Principal | undefined>;
@@ -28,7 +30,18 @@ export interface RouteContext extends NodeClient {
    * @throws LatticeError `invalid_argument` for a malformed principal
    */
   readonly as: (principal: Principal) => NodeClient<false>;
-  /** The sender's address as `host:port`, or "" for a request that came through `node.fetch`. */
+  /**
+   * Accepts a WebSocket. The socket opens once the route has returned `response`, or a copy of it, whose headers
+   * go with the handshake. To refuse, return another response. If the request asks for no WebSocket, `response`
+   * is a 426, and the socket closes unopened. A message may have 16 MiB.
+   */
+  readonly upgrade: (request: Request) => {
+    readonly socket: WebSocket;
+    readonly response: Response;
+  };
+  /** The cluster's time in milliseconds since the epoch, as a handler's `ctx.now()` gives it. */
+  readonly now: () => number;
+  /** The sender's address as `host:port` or `[::1]:port`, or "" for a request that came through `node.fetch`. */
   readonly remoteAddress: string;
   readonly log: Log;
 }
@@ -73,9 +86,4 @@ export function defineRoutes(
 /** Returns the handler of a definition made by `defineRoutes`, in this copy of the package or another. */
 export function routesOf(definition: Partial<AnyFunction>): RouteHandler | undefined {
   return (definition as { readonly routes?: RouteHandler }).routes;
-}
-
-/** Whether a definition is a webhook or routes, which anybody can make a node run. */
-export function answersRequests(definition: Partial<AnyFunction>): boolean {
-  return (webhookOf(definition) ?? routesOf(definition)) !== undefined;
 }

@@ -86,6 +86,8 @@ export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDispo
   readonly id: string;
   /** Where clients and other nodes reach this node: `ws://host:port`. */
   readonly address: string;
+  /** Where the port that `routesPort` has opened is reached: `http://host:port`. */
+  readonly routesAddress: string | undefined;
   /** Resolves when the node has stopped, for whatever reason. */
   readonly stopped: Promise<void>;
   /**
@@ -248,6 +250,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
     ...searcherOf<F, true>(node.searches),
     id: node.identity.id,
     address: node.identity.address,
+    routesAddress: transport.routesAddress,
     stopped: node.stopped,
     get failure() {
       return node.failure;
@@ -262,7 +265,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
         token: () => session.token(),
       };
     },
-    fetch: gateway.fetch,
+    fetch: (request) => gateway.fetch(request),
     attach: (server, attachOptions = {}) => {
       void node.stopped.then(transport.share(server, checkAttachOptions(attachOptions)));
     },

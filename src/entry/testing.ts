@@ -16,6 +16,7 @@ export type {
   TestClusterOptions,
   TestNode,
 } from "../testing/test-cluster.ts";
+export type { TestResponse } from "../testing/test-gateway.ts";
 export type { StepReplacement } from "../testing/test-tasks.ts";
 export { SimulatedNetwork } from "../testing/simulated-network.ts";
 export { VirtualTime as VirtualClock } from "../platform/virtual/virtual-time.ts";

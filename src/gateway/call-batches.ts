@@ -14,7 +14,7 @@ export function batchingCalls(answer: HttpHandler, timers: Pick<Timers, "afterPo
   };
 }
 
-export class Batches {
+class Batches {
   readonly #timers: Pick<Timers, "afterPoll">;
   #polled: Promise<void> | undefined;
 

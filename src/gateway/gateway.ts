@@ -7,9 +7,10 @@ import type { LatticeNode } from "../node/lattice-node.ts";
 import { refusedPagesLog } from "../node/refused-pages.ts";
 import type { Platform } from "../platform/platform.ts";
 import { acceptsEvents, type HttpHandler } from "../transport/http.ts";
-import type { PortRoutes } from "../transport/node/fetch-exchange.ts";
+import type { Exchange } from "../transport/exchange.ts";
 import { answerExchange } from "../transport/node/http-exchange.ts";
-import type { RequestHandler } from "../transport/node/websocket-listener.ts";
+import type { PortRoutes } from "../transport/node/port-exchange.ts";
+import { isLinkTarget, type RequestHandler } from "../transport/node/websocket-listener.ts";
 import type { SocketRoute } from "../transport/node/websocket-transport.ts";
 import { AllowedOrigins } from "../transport/origins.ts";
 import { httpCallPath, movedTokenSegment } from "../wire/http-call.ts";
@@ -17,7 +18,7 @@ import { demand, principalOf, type AdmittedRequest } from "./authorization.ts";
 import { answerAdmin, permissionFor } from "./admin/admin-route.ts";
 import { answerExports } from "./admin/forwarded-export.ts";
 import { offersProof, provenPrincipal } from "./admin/secret-proof.ts";
-import { Batches, batchingCalls } from "./call-batches.ts";
+import { batchingCalls } from "./call-batches.ts";
 import { answerCall } from "./call-route.ts";
 import { answerClient } from "./client-route.ts";
 import { AbandonedCallLimiter } from "./abandoned-call-limiter.ts";
@@ -27,17 +28,18 @@ import { EventsRoute, isOfEvents } from "./events-route.ts";
 import { answerHealth } from "./health.ts";
 import { MetricsPage } from "./metrics.ts";
 import { answerOpenApi } from "./openapi.ts";
-import { acceptRequestRuns } from "./request-turn.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
-import { ApplicationRoutes, unavailable } from "./routes/application-routes.ts";
-import { PassedRequests } from "./routes/passed-requests.ts";
+import { ApplicationRoutes } from "./routes/application-routes.ts";
+import { PassedExchange, type AcceptSocket } from "./routes/passed-exchange.ts";
+import { sendFailure } from "./routes/response-writer.ts";
 import { answerRows, isOfRows } from "./rows-route.ts";
 import { answerSearch, isSearch } from "./search-route.ts";
 import { refuseWhileWaiting, startingText } from "./starting.ts";
 import { WatchRoute } from "./watch-route.ts";
 import { answerFetch, guardingCookies } from "./web-fetch.ts";
 import { hasWebhook, WebhookRoute } from "./webhooks/webhook-route.ts";
-import { YjsRoute } from "./yjs/yjs-route.ts";
+import { acceptWebhookTurns } from "./webhooks/webhook-turn.ts";
+import { YjsRoute, yjsPrefix } from "./yjs/yjs-route.ts";
 
 export class Gateway {
   readonly router: Router;
@@ -47,7 +49,6 @@ export class Gateway {
   #answerPassedOn: HttpHandler;
   readonly #yjs: YjsRoute;
   readonly #webhooks = new WebhookRoute();
-  readonly #passed: PassedRequests;
   #application: ApplicationRoutes | undefined;
   #node: LatticeNode | undefined;
   /** The node, while it waits for others before `open`. */
@@ -55,17 +56,19 @@ export class Gateway {
 
   constructor(platform: Platform) {
     this.#platform = platform;
-    const batches = new Batches(platform.timers);
-    const failed = (error: unknown): void =>
-      platform.logger.error("the response of a route failed", { error });
-    this.#passed = new PassedRequests({ answer: this.#answerRoute, failed });
     this.routes = {
       // Until the node knows its code, any path may be one of the application's.
-      takes: (target) => (this.#hasRoutes ?? true) && !this.#isOwn(target),
-      answer: (request, sender) =>
-        batches.join()?.then(() => this.#answerRoute(request, sender)) ??
-        this.#answerRoute(request, sender),
-      failed,
+      takes: (target, isWebSocket) =>
+        (this.#hasRoutes ?? true) && !this.#isOwn(target, isWebSocket),
+      isWebhook: (target) => this.#isWebhook(target),
+      answer: (exchange) => {
+        try {
+          this.#answerRoute(exchange);
+        } catch {
+          // The Fetch API cannot express the request.
+          sendFailure(exchange, 400);
+        }
+      },
       timers: platform.timers,
     };
     this.router = new Router((error) => {
@@ -129,27 +132,29 @@ export class Gateway {
     this.#answerPassedOn = this.#guarded(node.parts.settings.allowedOrigins);
     this.#yjs.open(node);
     this.#application = new ApplicationRoutes(node);
-    void node.stopped.then(() => this.#passed.stop());
-    acceptRequestRuns(node);
+    acceptWebhookTurns(node);
     answerExports(node);
   }
 
-  readonly #answerRoute: PortRoutes["answer"] = (request, sender) =>
-    this.#application?.answer(request, sender) ?? Promise.resolve(unavailable());
+  #answerRoute(exchange: Exchange): void {
+    if (this.#application === undefined) sendFailure(exchange, 503);
+    else this.#application.answer(exchange);
+  }
 
   get #hasRoutes(): boolean | undefined {
     const registry = this.#node?.registry;
     return registry?.isProvisional === false ? registry.routesName !== undefined : undefined;
   }
 
-  #isOwn(target: string): boolean {
+  #isOwn(target: string, isWebSocket: boolean): boolean {
+    if (isWebSocket && (isLinkTarget(target) || target.startsWith(yjsPrefix))) return true;
     if (!this.router.has(target)) return false;
     if (!target.startsWith("/webhooks") || this.#hasRoutes !== true) return true;
-    return this.#isWebhook(target.split("?", 1)[0]!);
+    return this.#isWebhook(target);
   }
 
-  #isWebhook(path: string): boolean {
-    const name = /^\/webhooks\/(.*?)\/?$/.exec(path)?.[1];
+  #isWebhook(target: string): boolean {
+    const name = /^\/webhooks\/([^?]*?)\/?(?:\?|$)/.exec(target)?.[1];
     return name !== undefined && this.#node !== undefined && hasWebhook(this.#node, name);
   }
 
@@ -168,12 +173,15 @@ export class Gateway {
    * Answers a Fetch API request. Without routes it does so under any path prefix, because only some
    * frameworks strip their mount path.
    */
-  readonly fetch = (request: Request): Promise<Response> => {
+  async fetch(request: Request, acceptSocket?: AcceptSocket): Promise<Response> {
     const { pathname } = new URL(request.url);
     const path = this.#hasRoutes === true ? pathname : this.#routed(pathname);
-    if (!this.routes.takes(path)) return answerFetch(this.#answerPassedOn, request, path);
-    return this.#passed.answer(request);
-  };
+    const exchange = new PassedExchange(request, this.#platform.timers, acceptSocket);
+    if (!this.routes.takes(path, exchange.canUpgrade))
+      return answerFetch(this.#answerPassedOn, request, path);
+    this.#answerRoute(exchange);
+    return exchange.response;
+  }
 
   /**
    * Strips the application's mount prefix from a path. A leading `/webhooks` may be such a prefix

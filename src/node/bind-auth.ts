@@ -9,6 +9,13 @@ import {
   type AuthOption,
   type BoundAuth,
 } from "../runtime/clients/access.ts";
+import {
+  callOn,
+  currentHost,
+  lastingClient,
+  lastingClientOf,
+  type Host,
+} from "./lasting-client.ts";
 import type { LatticeNode } from "./lattice-node.ts";
 import { calleesOf, clientOf, type Callees, type Interceptor } from "./node-client.ts";
 
@@ -27,7 +34,9 @@ export function bindAuth(node: () => LatticeNode, auth: AuthOption, isCutOff: bo
     const site = { entity: undefined, operation: "[auth]", lifetime } as const;
     const reads = new Reads(node(), isCutOff);
     try {
-      const ask = (): ReturnType<AuthOption> => auth(credentials, reads.context);
+      const host: Host = (call) => (lifetime.isOver ? callOn(node(), call) : reads.callOf(call));
+      const ask = (): ReturnType<AuthOption> =>
+        currentHost.run(host, auth, credentials, reads.context);
       const principal = await node().registry.userCode.watch(site, ask);
       if (!principal && reads.outage !== undefined) throw reads.outage;
       return principal;
@@ -45,10 +54,18 @@ class Reads implements Interceptor {
   /** Is set once the cluster has failed to answer. A refusal may rest on that, so the client must retry. */
   outage: LatticeError | undefined;
   readonly #node: LatticeNode;
+  readonly #callees: Callees;
 
   constructor(node: LatticeNode, isCutOff: boolean) {
     this.#node = node;
-    this.context = clientOf(isCutOff ? this.#failing() : calleesOf(node, this)) as AuthContext;
+    this.#callees = isCutOff ? this.#failing() : calleesOf(node, this);
+    const lasting = { [lastingClient]: lastingClientOf(node) };
+    this.context = Object.assign(clientOf(this.#callees) as AuthContext, lasting);
+  }
+
+  /** Makes a call of the lasting client as if the context had. */
+  callOf(call: HandleCall): Promise<unknown> {
+    return this.#callees.ofKey(call.functionName, call.key).call(call);
   }
 
   call(call: HandleCall, perform: HandleCallee["call"]): Promise<unknown> {

@@ -36,6 +36,12 @@ export interface NetworkOptions {
       }
     | undefined;
   /**
+   * A second port, on the same host and under the same rules, that serves only the application's routes and
+   * webhooks. There the routes get every path, also those of the node. 0 picks a free port.
+   * @default none
+   */
+  readonly routesPort?: number | undefined;
+  /**
    * The host or `wss://host:port` at which others reach this node, if that differs from the bound
    * address, as it does behind NAT or in a container.
    */
@@ -81,6 +87,7 @@ export interface NetworkSettings {
   readonly host: string;
   readonly port: number;
   readonly fd: number | undefined;
+  readonly routesPort: number | undefined;
   readonly advertise: string | undefined;
   readonly join: readonly string[];
   /** The cluster's secrets, the current one first. The list is empty if there is no secret. */
@@ -110,6 +117,7 @@ const secretsMax = 2;
 export const networkRules = {
   nodeId: undefined,
   listen: undefined,
+  routesPort: integer(0, 65_535),
   advertise: undefined,
   join: {
     wanted: 'a list of addresses, such as ["ws://127.0.0.1:7400"]',
@@ -150,13 +158,22 @@ export function checkNetworkOptions(
     tls,
     [linkSecretOption]: linkSecret,
   }: NetworkOptions & WithLinkSecret,
-  { join = [], secret = [], allowedOrigins = [], insecure }: Checked<typeof networkRules>,
+  {
+    join = [],
+    secret = [],
+    allowedOrigins = [],
+    insecure,
+    routesPort,
+  }: Checked<typeof networkRules>,
 ): NetworkSettings {
   if (!isRecord(listen)) throw refusal("listen must be an object such as { port: 7400 }");
   checkKnownNames("startNode: listen", "option", Object.keys(listen), ["host", "port", "fd"]);
   if (nodeId !== undefined) checkNodeId(nodeId);
   for (const address of join) checkJoinAddress(address);
   if (advertise !== undefined) checkAdvertised(advertise);
+  const port = checkOption("startNode", "listen.port", listen.port, portRule);
+  if (routesPort === port && port !== 0 && listen.fd === undefined)
+    throw refusal(`routesPort must differ from the node's own port, ${port}`);
   return {
     nodeId,
     advertise,
@@ -164,7 +181,8 @@ export function checkNetworkOptions(
     allowedOrigins,
     insecure,
     host: checkOption("startNode", "listen.host", listen.host, hostRule),
-    port: checkOption("startNode", "listen.port", listen.port, portRule),
+    port,
+    routesPort,
     fd: checkOption("startNode", "listen.fd", listen.fd, integer(0)),
     secrets: typeof secret === "string" ? [secret] : secret,
     linkSecret,

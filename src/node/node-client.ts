@@ -1,5 +1,5 @@
 /** Builds the clients that routes and `auth` get. They make the calls, searches and watches of `node.get`. */
-import { searcherOf } from "../client/searcher.ts";
+import { searches } from "../client/searcher.ts";
 import {
   createHandle,
   type HandleCall,
@@ -44,11 +44,12 @@ export function calleesOf(node: LatticeNode, interceptor: Interceptor): Callees 
 
 /** The members are own properties that need no `this`, so users can spread and destructure the result. */
 export function clientOf(callees: Callees): NodeClient {
+  let ofSearches: HandleCallee | undefined;
   const search =
     (name: keyof NodeSearcher) =>
     (target: AnyFunction, ...rest: unknown[]): unknown => {
-      const run = searcherOf(callees.ofSearches())[name] as (...given: unknown[]) => unknown;
-      return run(callees.nameOf(target), ...rest);
+      const run = searches[name] as (...given: unknown[]) => unknown;
+      return run((ofSearches ??= callees.ofSearches()), callees.nameOf(target), ...rest);
     };
   return {
     get: (target: AnyFunction, key: string) => {

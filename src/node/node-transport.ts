@@ -51,7 +51,7 @@ export function nodeTransport(
     policy,
     onRequest,
     onSocket,
-    port: { ...port, routes },
+    port: { ...port, routes, routesPort: settings.routesPort },
     hangsUp: true,
   });
 }

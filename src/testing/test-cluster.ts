@@ -44,7 +44,7 @@ import { runAtRealPace } from "./real-pace.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { awaitOutside, testAuth, testToken } from "./test-auth.ts";
-import { fetchFrom } from "./test-gateway.ts";
+import { fetchFrom, type TestResponse } from "./test-gateway.ts";
 import { TestTasks, whyUnfinished, type StepReplacement } from "./test-tasks.ts";
 import { idleMs, whyBusy } from "./why-busy.ts";
 
@@ -91,11 +91,12 @@ export interface TestNode<F extends Functions> extends Searcher<F, true> {
    */
   session(options?: SessionOptions): Session<F>;
   /**
-   * Answers an HTTP request, such as a webhook's, like `Node.fetch`.
+   * Answers an HTTP request, such as a webhook's, like `Node.fetch`. With the header `Upgrade: websocket`, a route
+   * may accept a WebSocket. Time then runs while you await `events.once(response.webSocket, …)`.
    * @throws LatticeError `failed_precondition` while the node is not running, `unavailable` if it
    *   stops before it answers
    */
-  fetch(request: Request): Promise<Response>;
+  fetch(request: Request): Promise<TestResponse>;
   /**
    * Returns the node's status, like `Node.status`.
    * @throws LatticeError `failed_precondition` while the node is not running

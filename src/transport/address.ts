@@ -22,3 +22,21 @@ export function parseAddress(text: string): Address | undefined {
 export function formatAddress({ scheme, host, port }: Required<Address>): string {
   return `${scheme ?? "ws"}://${host}:${String(port)}`;
 }
+
+/**
+ * Writes a socket's peer as `host:port`, with brackets around an IPv6 address (RFC 3986, 3.2.2). A sender that
+ * uses IPv4 has its plain address, also if the port takes both kinds.
+ */
+export function hostAndPort(peer: {
+  readonly remoteAddress?: string | undefined;
+  readonly remotePort?: number | undefined;
+}): string {
+  const { remoteAddress = "", remotePort = 0 } = peer;
+  const host = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
+  return `${host.includes(":") ? `[${host}]` : host}:${remotePort}`;
+}
+
+/** Returns the host of what `hostAndPort` has written, without brackets. */
+export function hostOfPeer(peer: string): string {
+  return peer.replace(/^\[|\]?:\d+$/g, "");
+}

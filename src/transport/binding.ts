@@ -3,6 +3,8 @@ import { LatticeError } from "../model/error.ts";
 import { isLoopbackHost } from "./loopback.ts";
 
 export const hostDefault = "127.0.0.1";
+/** The flag and the option that choose a node's own port. */
+export const portOption = "--port, listen.port";
 const portMax = 65_535;
 
 /**
@@ -25,10 +27,15 @@ export function checkPort(port: number): void {
   throw new LatticeError("invalid_argument", `port ${port}: use 0 (any free port) to ${portMax}`);
 }
 
-export function portInUse(host: string, port: number, cause?: unknown): LatticeError {
+export function portInUse(
+  host: string,
+  port: number,
+  cause?: unknown,
+  option = portOption,
+): LatticeError {
   return new LatticeError(
     "failed_precondition",
-    `port ${port} on ${host} is in use: choose another one (--port, listen.port), or stop ` +
+    `port ${port} on ${host} is in use: choose another one (${option}), or stop ` +
       "the other process",
     { cause },
   );

@@ -15,7 +15,7 @@ export const tooLargeCode = 1009;
 /** The close code that is reported when the peer's close frame had none. */
 export const noStatusCode = 1005;
 
-const reasonBytesMax = 123;
+export const reasonBytesMax = 123;
 const serverCodes: ReadonlySet<number> = new Set([1001, 1008, 1009, 1011, 1012, 1013]);
 const encoder = new TextEncoder();
 

@@ -56,6 +56,8 @@ export interface ConnectionHandlers {
   open?(): void;
   /** Receives a frame. The handler may keep it, because its bytes are never overwritten. */
   frame(frame: Uint8Array): void;
+  /** Receives a text message of a WebSocket. Without this handler, such a message closes the connection. */
+  text?(text: string): void;
   /**
    * Called exactly once when the connection ends, even if dialling failed or this side closed it.
    */

@@ -51,6 +51,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
     secret: auth && secretFromEnvironment(),
     cluster: options["cluster"] as string,
     listen: { port: Number(port) },
+    routesPort: options["routesPort"] === undefined ? undefined : Number(options["routesPort"]),
     join: (options["join"] ?? []) as readonly string[],
     dataDir: options["dataDir"] as string | undefined,
     exposeErrors: true,

@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { createServer } from "node:net";
 import path from "node:path";
 import { addressesOf } from "../addresses.ts";
+import { firstRoutesPort } from "../routes-ports.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation } from "../verb.ts";
 
@@ -20,6 +21,8 @@ export interface DevPlan {
   readonly file: string;
   /** Each node's port, and its `dev-node` arguments other than `--port` and `--join`. */
   readonly nodes: readonly { readonly port: number; readonly words: readonly string[] }[];
+  /** The first node's port for routes, if they have ports of their own. */
+  readonly routesPort: number | undefined;
   /** The addresses of nodes to join that this `dev` does not run. */
   readonly join: readonly string[];
   readonly hasDisks: boolean;
@@ -31,6 +34,9 @@ export interface DevPlan {
 export async function planOf({ words: [file = ""], options }: Invocation): Promise<DevPlan> {
   const count = wholeNumberOf("nodes", options["nodes"], 1, nodesMax);
   const port = wholeNumberOf("port", options["port"], 0, portMax - count + 1);
+  const routesPort = firstRoutesPort(options["routesPort"], port, count);
+  const routesPorts =
+    routesPort === undefined ? [] : Array.from({ length: count }, (_, at) => routesPort + at);
   const dataDir = options["dataDir"] as string | undefined;
   const folderOf = (index: number): string => path.join(dataDir ?? "", `node-${index + 1}`);
   let storedCount = 0;
@@ -42,17 +48,25 @@ export async function planOf({ words: [file = ""], options }: Invocation): Promi
     );
   }
   // Nodes that resume start together, so they must know each other's ports beforehand.
-  const picked = port === 0 ? await freePorts(count) : [];
+  const picked = port === 0 ? await freePorts(count, routesPorts) : [];
   const nodes = Array.from({ length: count }, (_, index) => ({
     port: picked[index] ?? port + index,
     words: [
       ...["dev-node", file, "--cluster", String(options["cluster"])],
       ...["--log", String(options["log"])],
+      ...(routesPort === undefined ? [] : ["--routes-port", String(routesPorts[index])]),
       ...(dataDir === undefined ? [] : ["--data-dir", folderOf(index)]),
     ],
   }));
   const join = addressesOf(options["join"] ?? []);
-  return { file, nodes, join, hasDisks: dataDir !== undefined, isResumed: storedCount > 0 };
+  return {
+    file,
+    nodes,
+    routesPort,
+    join,
+    hasDisks: dataDir !== undefined,
+    isResumed: storedCount > 0,
+  };
 }
 
 function wholeNumberOf(name: string, text: unknown, min: number, max: number): number {
@@ -61,11 +75,11 @@ function wholeNumberOf(name: string, text: unknown, min: number, max: number): n
   throw new UsageError(`--${name} takes a whole number from ${min} to ${max}`);
 }
 
-async function freePorts(count: number): Promise<readonly number[]> {
+async function freePorts(count: number, taken: readonly number[]): Promise<readonly number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {
     const port = randomInt(pickedPortMin, pickedPortMax);
-    if (await isFree(port)) ports.add(port);
+    if (!taken.includes(port) && (await isFree(port))) ports.add(port);
   }
   return [...ports];
 }

@@ -81,7 +81,7 @@ class Dev implements SupervisorEvents {
 
   #announce({ functions, example, address }: Ready): void {
     const terminal = this.#terminal;
-    const { file, nodes } = this.#plan;
+    const { file, nodes, routesPort } = this.#plan;
     const { serving } = this.#nodes;
     const where = nodes.length === 1 ? "one node" : `${nodes.length} nodes`;
     this.#say(
@@ -91,6 +91,7 @@ class Dev implements SupervisorEvents {
     );
     for (const each of serving) this.#list(each.address, each.node);
     const first = serving[0]?.address ?? address;
+    if (routesPort !== undefined) terminal.comment(`  routes   http://127.0.0.1:${routesPort}`);
     terminal.comment(`  console  ${consoleAddress(first)}`);
     terminal.next([...example, ...(first === usualAddress ? [] : ["--node", first])]);
   }

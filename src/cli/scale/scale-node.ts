@@ -29,7 +29,7 @@ export const run: RunVerb = async ({ words: [file = "", flags = "{}"] }) => {
           leave,
         );
       });
-      void say({ type: "ready", ...startedOf(node.status()) });
+      void say({ type: "ready", ...startedOf(node) });
     });
     await retiring;
   } finally {

@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import path from "node:path";
 import { isoTime } from "../../platform/iso-time.ts";
 import { durationOf } from "../duration.ts";
+import { firstRoutesPort } from "../routes-ports.ts";
 import { isAnywhere } from "../start/announce.ts";
 import { activatedSocket, type NodeFlags } from "../start/node-flags.ts";
 import { secretFromEnvironment } from "../start/secret-from-environment.ts";
@@ -27,11 +28,13 @@ export class ScalePlan {
   /** The maximum given in `--scale`, before it is capped at the number of processors. */
   readonly wantedMax: number;
   readonly #flags: NodeFlags;
+  readonly #routesPort: number | undefined;
 
   /** @throws UsageError if the flags are invalid, or conflict with `--scale` */
   constructor({ scale, scaleDownAfter, ...flags }: ScaleFlags, processorCount: number) {
     const [min, max] = rangeOf(scale);
     checkFlags(flags, min, max);
+    this.#routesPort = firstRoutesPort(flags.routesPort, Number(flags.port), max);
     // Nodes start at different moments, and must agree on what "10m ago" means.
     this.#flags = { ...flags, ...(flags.at && { at: isoTime(timeOfFlag("--at", flags.at)) }) };
     this.wantedMax = max;
@@ -68,6 +71,7 @@ export class ScalePlan {
       ...this.#flags,
       zone,
       port: String(this.#portOf(number)),
+      ...(this.#routesPort && { routesPort: String(this.#routesPort + number - 1) }),
       id: number === 1 || id === undefined ? id : `${id}-${number}`,
       dataDir: this.dataDirOf(number),
       join: this.#joinOf(number, siblings),

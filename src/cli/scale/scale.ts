@@ -34,9 +34,13 @@ export function runScaled(
     const words = ["scale-node", ...(terminal.isJson ? ["--json"] : []), "--", file];
     const group: NodeGroup = new NodeGroup(words, plan, {
       ready: (started, isFirst) => {
-        const { id, address, cluster } = started;
+        const { id, address, cluster, routesAddress } = started;
         if (isFirst) announce(terminal, started, flags.host);
-        else terminal.result({ id, address, cluster }, () => `● ${address}  cluster "${cluster}"`);
+        else
+          terminal.result(
+            { id, address, cluster, routesAddress },
+            () => `● ${address}  cluster "${cluster}"`,
+          );
       },
       measured: (demand) => {
         const { ids } = group;

@@ -1,5 +1,6 @@
 /** The message that `latticework start` prints once it is serving. */
-import type { NodeStatus } from "latticework/node";
+import type { Functions } from "latticework";
+import type { Node } from "latticework/node";
 import { heldRemark } from "../../views/bucket-views.ts";
 import { consoleAddress } from "../console-address.ts";
 import { pasteable } from "../pasteable.ts";
@@ -9,6 +10,8 @@ export interface Started {
   readonly id: string;
   readonly address: string;
   readonly cluster: string;
+  /** The address of the routes' own port, if they have one. */
+  readonly routesAddress?: string | undefined;
   /** The node's data folder, if it has one. */
   readonly dataDir?: string | undefined;
   /** The URL of the node's bucket, if it has one. */
@@ -17,17 +20,28 @@ export interface Started {
   readonly heldAt?: number | undefined;
 }
 
-export function startedOf({ node, address, cluster, disk, bucket, heldAt }: NodeStatus): Started {
-  return { id: node, address, cluster, dataDir: disk?.folder, bucket: bucket?.url, heldAt };
+export function startedOf(node: Node<Functions>): Started {
+  const { id, address, routesAddress } = node;
+  const { cluster, disk, bucket, heldAt } = node.status();
+  return {
+    id,
+    address,
+    cluster,
+    routesAddress,
+    dataDir: disk?.folder,
+    bucket: bucket?.url,
+    heldAt,
+  };
 }
 
 export function announce(terminal: Terminal, started: Started, host: string | undefined): void {
-  const { id, address, cluster, dataDir, bucket, heldAt } = started;
+  const { id, address, cluster, routesAddress, dataDir, bucket, heldAt } = started;
   terminal.result(
-    { id, address, cluster, dataDir, bucket, heldAt },
+    { id, address, cluster, routesAddress, dataDir, bucket, heldAt },
     () => `● ${address}  cluster "${cluster}"`,
   );
   const near = isAnywhere(host) ? `ws://127.0.0.1:${new URL(address).port}` : address;
+  if (routesAddress !== undefined) terminal.comment(`  routes   ${routesAddress}`);
   terminal.comment(`  console  ${consoleAddress(near)}`);
   terminal.comment(`  data     ${dataDir ?? "in memory"}`);
   if (bucket !== undefined) terminal.comment(`  bucket   ${bucket}`);

@@ -12,6 +12,7 @@ import { secretFromEnvironment } from "./secret-from-environment.ts";
 export interface NodeFlags {
   readonly host?: string | undefined;
   readonly port?: string | undefined;
+  readonly routesPort?: string | undefined;
   readonly join?: readonly string[] | undefined;
   readonly id?: string | undefined;
   readonly cluster?: string | undefined;
@@ -49,6 +50,7 @@ export function nodeOptionsOf({ functions, auth }: NodeProgram, flags: NodeFlags
     functions,
     auth,
     listen: { host: flags.host, port: numberOf(flags.port), fd: activatedSocket() },
+    routesPort: numberOf(flags.routesPort),
     join: flags.join,
     nodeId: flags.id,
     cluster: flags.cluster,

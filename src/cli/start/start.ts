@@ -18,7 +18,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     }
     const { runNode } = await import("./run-node.ts");
     await runNode(file, flags, signal, (node) => {
-      announce(terminal, startedOf(node.status()), flags.host);
+      announce(terminal, startedOf(node), flags.host);
     });
     return undefined;
   } finally {

@@ -114,7 +114,7 @@ export function httpClient<F>(options: HttpClientOptions): HttpClient<F> {
     (request: HandleCall) =>
       send(request, loop);
   const client = {
-    ...searcherOf<F>(source, inLoop),
+    ...searcherOf<F>({ ...source, bound: inLoop }),
     get(functionName: string, key: string) {
       checkKey(key);
       return handleOf(source, functionName, key);

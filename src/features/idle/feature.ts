@@ -11,9 +11,5 @@ declare module "../../runtime/feature.ts" {
 
 export const idleFeature = (_: Runtime, { idle }: FeatureOptions): Hooks => {
   if (idle === undefined) return {};
-  return {
-    onSettled: ({ operation }) => {
-      if (!operation.isInternal) idle.callCount += 1;
-    },
-  };
+  return { onTimed: () => void (idle.callCount += 1) };
 };

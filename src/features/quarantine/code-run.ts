@@ -2,7 +2,7 @@
  * Describes one execution of user code, and the name under which it is quarantined if it blocks the
  * node.
  */
-import { answersRequests } from "../../definition/routes.ts";
+import { webhookOf } from "../../definition/webhook.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { Turn } from "../../runtime/turns/turn.ts";
@@ -24,7 +24,9 @@ export function nameOf(run: CodeRun): CallName {
  * quarantining code that all callers share would let one bad request lock them all out.
  */
 export function hasKey(run: CodeRun): boolean {
-  return run instanceof Turn ? !isRequest(run) : run.entity !== undefined;
+  return run instanceof Turn
+    ? !isWebhook(run)
+    : run.entity !== undefined && run.operation !== "(route)";
 }
 
 /**
@@ -36,7 +38,6 @@ export function mayBeRunning(run: CodeRun): boolean {
   return run.lifetime?.isOver === false;
 }
 
-/** Whether a turn runs a webhook or a route. */
-export function isRequest({ operation: { function: registered } }: Turn): boolean {
-  return registered.isStateless && answersRequests(registered.definition);
+export function isWebhook({ operation: { function: registered } }: Turn): boolean {
+  return registered.isStateless && webhookOf(registered.definition) !== undefined;
 }

@@ -11,7 +11,7 @@ import type { AroundHandler } from "../../runtime/hooks.ts";
 import type { RegisteredOperation } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { Turn } from "../../runtime/turns/turn.ts";
-import { isRequest, mayBeRunning, type CodeRun } from "./code-run.ts";
+import { isWebhook, mayBeRunning, type CodeRun } from "./code-run.ts";
 
 /** Tracking is switched off once no asynchronous code has begun for this long. */
 const restMs = 1_000;
@@ -116,7 +116,7 @@ export class RunningCode {
   }
 
   #tracks(turn: Turn): boolean {
-    return this.#asynchronous.has(turn.operation.run) || isRequest(turn);
+    return this.#asynchronous.has(turn.operation.run) || isWebhook(turn);
   }
 
   readonly #rest = (): void => {

@@ -2,7 +2,7 @@
  * `keys`, `find`, `total` and `queryMany` as members of `ctx`, and of a task's `step`. They need no
  * grant, and functions pass their results on to users. So these name no key but the matches themselves.
  */
-import { searcherOf } from "../../client/searcher.ts";
+import { searches } from "../../client/searcher.ts";
 import { mergeAskOptions, type AskOptions } from "../../definition/calling/call-options.ts";
 import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { invalid, isRecord } from "../../definition/checks/options.ts";
@@ -131,11 +131,8 @@ function methodOf(
   return (target, ...given) => {
     const { name } = definitionOf(runtime, verb, target);
     const { readFrom, rest } = splitOptions(verb, given);
-    const searcher = searcherOf({ call: callWith(readFrom), watch }) as unknown as Record<
-      Verb,
-      Method
-    >;
-    return searcher[verb](name, ...rest);
+    const search = searches[verb] as (...given: unknown[]) => unknown;
+    return search({ call: callWith(readFrom), watch }, name, ...rest);
   };
 }
 

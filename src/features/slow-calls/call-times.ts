@@ -1,6 +1,6 @@
 /** The recent times of all handlers and queries on this node. */
 import type { Clock } from "../../platform/platform.ts";
-import type { RegisteredOperation } from "../../runtime/registry/registry.ts";
+import type { TimedCall } from "../../runtime/hooks.ts";
 import { HandlerTimes } from "./handler-times.ts";
 import { merged, type Rankings } from "./ranking.ts";
 import type { HandlerPace } from "./strain.ts";
@@ -10,14 +10,14 @@ export class CallTimes {
   /** By function and handler. Only defined handlers appear, so callers cannot make the maps grow. */
   readonly #functions = new Map<string, Map<string, HandlerTimes>>();
   /** The latest lookup. Calls of one handler tend to come in a row. */
-  #lastOperation: RegisteredOperation | undefined = undefined;
+  #lastOperation: TimedCall["operation"] | undefined = undefined;
   #lastTimes: HandlerTimes | undefined = undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  of(operation: RegisteredOperation): HandlerTimes {
+  of(operation: TimedCall["operation"]): HandlerTimes {
     if (operation !== this.#lastOperation) {
       this.#lastOperation = operation;
       this.#lastTimes =
@@ -44,7 +44,7 @@ export class CallTimes {
     return paces;
   }
 
-  #add({ function: { name: functionName }, name }: RegisteredOperation): HandlerTimes {
+  #add({ function: { name: functionName }, name }: TimedCall["operation"]): HandlerTimes {
     const times = new HandlerTimes(this.#clock);
     const handlers = this.#functions.get(functionName) ?? new Map<string, HandlerTimes>();
     this.#functions.set(functionName, handlers.set(name, times));

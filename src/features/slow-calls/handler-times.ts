@@ -1,6 +1,6 @@
 /** The recent times of one handler or query on this node: its slowest calls, and its usual ones. */
 import type { Clock } from "../../platform/platform.ts";
-import type { Turn } from "../../runtime/turns/turn.ts";
+import type { TimedCall } from "../../runtime/hooks.ts";
 import { qualifies, rank, slowMs, type Rankings, type SlowCall } from "./ranking.ts";
 import { Recent } from "./recent.ts";
 import { spreadOf, strainWindowMs, type HandlerPace } from "./strain.ts";
@@ -23,7 +23,7 @@ export class HandlerTimes {
   }
 
   /** Notes an ended call. It allocates nothing unless the call is sampled or ranked. */
-  note(turn: Turn, totalMs: number, outcome: string): void {
+  note(turn: TimedCall, totalMs: number, outcome: string): void {
     const { request, queuedMs, runningMs } = turn;
     // A struggling node answers in rare bursts, so samples are spaced by when the calls ran.
     const ranAt = request.arrivedAt + queuedMs + runningMs;
@@ -47,7 +47,7 @@ export class HandlerTimes {
     };
   }
 
-  #rank(turn: Turn, totalMs: number, outcome: string): void {
+  #rank(turn: TimedCall, totalMs: number, outcome: string): void {
     const { request, queuedMs, runningMs } = turn;
     const copiesMs = totalMs - queuedMs - runningMs;
     const now = request.arrivedAt + totalMs;

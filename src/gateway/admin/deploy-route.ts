@@ -23,6 +23,7 @@ import { isLoopbackAddress, isLoopbackHostHeader } from "../../transport/loopbac
 import { hasRelayHeader } from "../../transport/node/port-policy.ts";
 import { credentialsOf, demand, type AdmittedRequest } from "../authorization.ts";
 import { secretHolder } from "./secret-proof.ts";
+import { hostOfPeer } from "../../transport/address.ts";
 
 const nameLengthMax = 256;
 /**
@@ -147,9 +148,8 @@ function demandDeploy(node: LatticeNode, request: AdmittedRequest): Deploys {
 
 function isOfThisMachine(request: HttpRequest): boolean {
   const { remoteAddress, headers } = request;
-  const address = remoteAddress.replace(/:\d+$/, "");
   const isNamed = isLoopbackHostHeader(String(headers["host"]));
-  return isLoopbackAddress(address) && isNamed && !showsProxy(request);
+  return isLoopbackAddress(hostOfPeer(remoteAddress)) && isNamed && !showsProxy(request);
 }
 
 /**

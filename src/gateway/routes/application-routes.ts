@@ -1,103 +1,143 @@
-/** Answers the requests that are not the node's own with the handler of `defineRoutes`. */
+/** Admits the requests that are not the node's own, and runs the handler of `defineRoutes` for each. */
+import { mayWrite } from "../../definition/calling/handle.ts";
 import { routesOf } from "../../definition/routes.ts";
-import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
-import { limits } from "../../model/limits.ts";
-import { shown } from "../../model/shown.ts";
+import { callOn, currentHost, type Host } from "../../node/lasting-client.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
+import { LogThrottle } from "../../runtime/diagnostics/log-throttle.ts";
+import type { Goal } from "../../runtime/hooks.ts";
 import { RefusalLog } from "../../runtime/links/refusal-log.ts";
-import type { Sender } from "../../transport/node/fetch-exchange.ts";
-import { AllowedOrigins } from "../../transport/origins.ts";
-import { secondsUntilRetry } from "../problem.ts";
-import { routeOperation, runRequest, type RequestRun } from "../request-turn.ts";
-import { isResponse, withoutTransferHeaders } from "../responses.ts";
-import { routeContextOf } from "./route-context.ts";
-
-/** Anybody can keep a request open, so routes get only a part of the calls that a node can hold. */
-const openMax = limits.callsPerNodeMax / 2;
+import { LinkedList } from "../../runtime/scheduler/linked-list.ts";
+import { JobCost, TimeSlice } from "../../runtime/scheduler/time-slice.ts";
+import type { Exchange } from "../../transport/exchange.ts";
+import { AllowedOrigins, isTrustedPage } from "../../transport/origins.ts";
+import { RequestLife, type LifeServices } from "./request-life.ts";
+import { RequestRoom } from "./request-room.ts";
+import { sendFailure } from "./response-writer.ts";
+import { headersOf, routeContextOf } from "./route-context.ts";
+import { RouteRun, type RunServices } from "./route-run.ts";
 
 export class ApplicationRoutes {
   readonly #node: LatticeNode;
   readonly #origins: AllowedOrigins;
-  /** Anybody can make a route late, by a slow upload, so this log is limited. */
-  readonly #lateRoutes: RefusalLog;
-  #openCount = 0;
+  readonly #services: LifeServices & RunServices;
+  readonly #deadlines: DeadlineWheel;
+  /** Routes begin within slices, so that a burst of them does not keep the node from its other work. */
+  readonly #slice: TimeSlice;
+  readonly #cost = new JobCost();
+  readonly #queue = new LinkedList<RequestLife>();
 
   constructor(node: LatticeNode) {
+    const { settings, foundation, memory, hooks } = node.parts;
+    const { clock, timers, logger, heapBytesMax } = foundation.platform;
     this.#node = node;
-    this.#origins = new AllowedOrigins(node.parts.settings.allowedOrigins);
-    const { clock, logger } = node.parts.foundation.platform;
-    this.#lateRoutes = new RefusalLog(clock, logger);
+    this.#origins = new AllowedOrigins(settings.allowedOrigins);
+    this.#deadlines = new DeadlineWheel(clock, timers);
+    this.#slice = new TimeSlice(clock, timers, () => this.#takeUp());
+    const [lateRoutes, lateWrites] = [new RefusalLog(clock, logger), new RefusalLog(clock, logger)];
+    const room = new RequestRoom(memory, heapBytesMax);
+    this.#services = {
+      node,
+      room,
+      lives: new Set(),
+      throttle: new LogThrottle(node.parts.scheduler, logger),
+      lateRoutes,
+      onLateWrite: (error) => {
+        const advice = "stop writing when request.signal is aborted";
+        lateWrites.warn(`code has written to a stream that has ended: ${advice}`, "", { error });
+      },
+      ended: (run) => {
+        this.#deadlines.cancel(run);
+        room.waitingCount -= 1;
+      },
+    };
+    hooks.add({
+      pendingWork: (goal) => this.#pendingWork(goal),
+      onNode: ({ type }) => type === "stopped" && this.#stop(),
+    });
   }
 
-  /** Runs the handler for a request. Never rejects, and tells the sender no details of a failure. */
-  async answer(request: Request, sender: Sender): Promise<Response> {
+  /** @throws TypeError as `Exchange.open` does */
+  answer(exchange: Exchange): void {
+    const { registry, isClosing, isStopped, parts } = this.#node;
+    const { room } = this.#services;
+    const functionName = registry.routesName;
+    const isServing = !registry.isProvisional && !isClosing && !isStopped;
+    if (!isServing || parts.turns.refusesCalls || !room.admitsRequest)
+      return sendFailure(exchange, 503);
+    if (functionName === undefined) return sendFailure(exchange, 404);
+    const run = new RouteRun(this.#services, functionName);
+    const life = new RequestLife(this.#services, exchange, run);
+    const { arrivedAt } = run.request;
+    room.waitingCount += 1;
+    run.expire = () => (run.hasBegun ? life.expire() : turnAway(life));
+    this.#deadlines.add(run, registry.find(functionName).settings.deadlineMs, arrivedAt);
+    this.#queue.push(life);
+    if (this.#queue.length === 1) this.#takeUp();
+  }
+
+  /**
+   * Begins the waiting routes. Those that arrive later in this poll wait for its end, because reading all,
+   * running all and writing all takes less processor time than alternating between the three.
+   */
+  #takeUp(): void {
+    if (this.#queue.length === 0) return;
+    const { clock } = this.#node.parts.foundation.platform;
+    for (
+      let now = clock.now();
+      this.#queue.length > 0 && !this.#slice.isSpent(now);
+      now = clock.now()
+    ) {
+      this.#slice.reserve(this.#cost, now);
+      void this.#begin(this.#queue.shift()!, now);
+    }
+    this.#slice.end();
+  }
+
+  async #begin(life: RequestLife, now: number): Promise<void> {
     const node = this.#node;
-    const functionName = node.registry.routesName;
-    if (functionName === undefined || node.registry.isProvisional || this.#openCount >= openMax)
-      return unavailable();
-    let thrown: unknown;
-    let isAwaited = true;
-    const run: RequestRun<Response>["run"] = async (definition, context) => {
-      const ctx = routeContextOf(node, context, { request, sender, origins: this.#origins });
-      try {
-        const response = checked(await routesOf(definition)!(request, ctx));
-        if (!isAwaited) response.body?.cancel().catch(noop);
-        return response;
-      } catch (error) {
-        // Reading a body fails once its sender has left, which is no fault of the route.
-        if (request.signal.aborted && error === request.signal.reason) return failure(400);
-        throw (thrown = error);
-      }
+    const { registry } = node;
+    const { request, exchange, run } = life;
+    if (run.hasEnded) return;
+    // A deploy may have removed the routes while the request waited.
+    if (registry.routesName === undefined) return turnAway(life);
+    const route = routesOf(registry.find(registry.routesName).definition)!;
+    if (exchange.canUpgrade && !this.#maySendCookies(request)) request.headers.delete("cookie");
+    const ctx = routeContextOf(node, life, this.#origins);
+    const host: Host = (call) => {
+      const result = callOn(node, call);
+      return mayWrite(call, registry.find(call.functionName)) ? life.noteChange(result) : result;
     };
-    const traceparent = request.headers.get("traceparent") ?? "";
-    this.#openCount += 1;
     try {
-      const operation = routeOperation;
-      return await runRequest(node, { functionName, operation, principal: "", traceparent, run });
+      const code = () => currentHost.run(host, route, request, ctx);
+      life.answer(await run.begin(request.headers.get("traceparent"), now, code));
     } catch (error) {
-      isAwaited = false;
-      if (thrown !== undefined) return ofThrown(thrown);
-      return this.#ofTurnFailure(error as LatticeError, functionName);
+      life.fail(error);
     } finally {
-      this.#openCount -= 1;
+      run.isOver = true;
     }
   }
 
-  /** Answers for a route that has missed its deadline, or that the node could not run to its end. */
-  #ofTurnFailure(error: LatticeError, functionName: string): Response {
-    if (error.code !== "deadline_exceeded") return unavailable(error);
-    this.#lateRoutes.warn("a route has missed its deadline", "", { function: functionName });
-    return failure(504);
+  /** WebSockets have no CORS, so a page of any origin could otherwise read what is meant for the user. */
+  #maySendCookies(request: Request): boolean {
+    return !request.headers.has("origin") || isTrustedPage(headersOf(request), this.#origins);
+  }
+
+  #pendingWork(goal: Goal): string | undefined {
+    const { room, lives } = this.#services;
+    const count = room.waitingCount + (goal === "sleep" ? lives.size : 0);
+    return count === 0 ? undefined : "has open requests to its routes";
+  }
+
+  #stop(): void {
+    this.#deadlines.clear();
+    for (let life; (life = this.#queue.shift()) !== undefined;) turnAway(life);
+    for (const life of this.#services.lives) life.stop();
   }
 }
 
-function checked(result: unknown): Response {
-  if (!isResponse(result))
-    throw new TypeError(`the route returned ${shown(result)}: return a Response`);
-  if (result.bodyUsed || result.body?.locked === true)
-    throw new TypeError("the route returned a Response that has been read");
-  // Only a response that `fetch` has made has a URL.
-  if (result.url === "") return result;
-  const { body, status, statusText, headers } = result;
-  return new Response(body, { status, statusText, headers: withoutTransferHeaders(headers) });
-}
-
-function ofThrown(thrown: unknown): Response {
-  return thrown instanceof LatticeError && thrown.retryable ? unavailable(thrown) : failure(500);
-}
-
-export function unavailable(error?: LatticeError): Response {
-  return failure(503, { "retry-after": secondsUntilRetry(error ?? {}) });
-}
-
-const texts = {
-  400: "Bad Request",
-  500: "Internal Server Error",
-  503: "Service Unavailable",
-  504: "Gateway Timeout",
-};
-
-function failure(status: keyof typeof texts, headers: Record<string, string> = {}): Response {
-  return new Response(`${texts[status]}\n`, { status, headers });
+function turnAway(life: RequestLife): void {
+  life.run.end(new LatticeError("overloaded", "the route could not begin"));
+  life.turnAway();
 }

@@ -1,155 +1,135 @@
 /** The `ctx` of one request to a route. */
-import type { HandleCall, HandleCallee, HandleWatch } from "../../definition/calling/handle.ts";
+import {
+  mayWrite,
+  type HandleCall,
+  type HandleCallee,
+  type HandleWatch,
+} from "../../definition/calling/handle.ts";
 import type { Watch } from "../../definition/calling/watch.ts";
 import type { Log } from "../../definition/contexts.ts";
-import type { NodeClient } from "../../definition/node-client.ts";
 import type { RouteContext } from "../../definition/routes.ts";
 import { LatticeError } from "../../model/error.ts";
 import { checkPrincipal, type Principal } from "../../model/principal.ts";
+import { lastingClient, lastingClientOf } from "../../node/lasting-client.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { calleesOf, clientOf, type Interceptor } from "../../node/node-client.ts";
+import { outlive } from "../../platform/node/outlived-errors.ts";
 import { isBuiltIn } from "../../runtime/clients/access.ts";
-import { TurnContext } from "../../runtime/context/turn-context.ts";
-import { turnLogger } from "../../runtime/turns/turn-log.ts";
-import type { Turn } from "../../runtime/turns/turn.ts";
-import type { Sender } from "../../transport/node/fetch-exchange.ts";
 import { isTrustedPage, type AllowedOrigins } from "../../transport/origins.ts";
 import { atExpiry, credentialsOf, passedOn } from "../authorization.ts";
-import { RouteLogin } from "./route-login.ts";
+import type { RequestLife } from "./request-life.ts";
 import { checkCall, permittedWatch } from "./user-grants.ts";
 import { watchUntil } from "./watch-until.ts";
 
-export interface Arrival {
-  readonly request: Request;
-  readonly sender: Sender;
-  readonly origins: AllowedOrigins;
-}
-
 export function routeContextOf(
   node: LatticeNode,
-  context: TurnContext,
-  arrival: Arrival,
+  life: RequestLife,
+  origins: AllowedOrigins,
 ): RouteContext {
-  const visit = new Visit(node, TurnContext.turnOf(context), arrival);
-  return Object.assign(visit.clientAs(undefined), {
-    authenticate: (request: Request) => visit.authenticate(request),
+  const clientAs = (principal?: Principal) =>
+    clientOf(calleesOf(node, new RouteCalls(node, life, principal)));
+  return Object.assign(clientAs(), {
+    authenticate: (request: Request) => authenticate(node, life, request, origins),
     as: (principal: Principal) => {
       if (principal !== passedOn && !isBuiltIn(principal)) checkPrincipal(principal);
-      return visit.clientAs(principal);
+      return clientAs(principal);
     },
-    remoteAddress: arrival.sender.remoteAddress,
-    log: visit.log,
+    upgrade: () => life.offerSocket(),
+    now: node.parts.clusterNow,
+    remoteAddress: life.exchange.remoteAddress,
+    log: logOf(life),
+    [lastingClient]: lastingClientOf(node),
   });
 }
 
-/** The functions that end a request's watches, and whether its response is over. */
-interface OpenWatches {
-  readonly ends: Set<() => void>;
-  isOver: boolean;
+/** The logger is made only when it is used, because that needs the ids of a trace. */
+function logOf({ run }: RequestLife): Log {
+  const at =
+    (level: keyof Log): Log[keyof Log] =>
+    (...line) =>
+      run.logger[level](...line);
+  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
 
-class Visit {
+async function authenticate(
+  { access }: LatticeNode,
+  life: RequestLife,
+  request: Request,
+  origins: AllowedOrigins,
+): Promise<Principal | undefined> {
+  if (access.isOpen) return passedOn;
+  const headers = headersOf(request);
+  if (isOfForeignPage(headers, origins)) delete headers["cookie"];
+  const credentials = credentialsOf({ headers, remoteAddress: life.exchange.remoteAddress });
+  let principal: Principal | undefined;
+  try {
+    principal = await access.admit(credentials);
+  } catch (error) {
+    if (!(error instanceof LatticeError && error.code === "unauthenticated")) throw error;
+  }
+  life.noteLogin(credentials, principal);
+  return principal;
+}
+
+export function headersOf({ url, headers }: Request): Record<string, string> {
+  return { host: new URL(url).host, ...Object.fromEntries(headers) };
+}
+
+/** Ties the calls and watches of a client to its request, and holds those of a user to the user's grants. */
+class RouteCalls implements Interceptor {
+  readonly principal: Principal | undefined;
   readonly #node: LatticeNode;
-  readonly #turn: Turn;
-  readonly #arrival: Arrival;
-  /** The users whom `authenticate` has admitted, by id. */
-  #logins: Map<string, RouteLogin> | undefined;
-  #watches: OpenWatches | undefined;
+  readonly #life: RequestLife;
 
-  constructor(node: LatticeNode, turn: Turn, arrival: Arrival) {
+  constructor(node: LatticeNode, life: RequestLife, principal: Principal | undefined) {
+    this.principal = principal;
     this.#node = node;
-    this.#turn = turn;
-    this.#arrival = arrival;
+    this.#life = life;
   }
 
-  /** Its logger is made only when it is used, because that needs the ids of a trace. */
-  get log(): Log {
-    const at =
-      (level: keyof Log): Log[keyof Log] =>
-      (...line) => {
-        const { logger } = this.#node.parts.foundation.platform;
-        turnLogger(this.#turn, logger, this.#turn.trace.traceId)[level](...line);
-      };
-    return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
-  }
-
-  async authenticate(request: Request): Promise<Principal | undefined> {
-    const { access } = this.#node;
-    if (access.isOpen) return passedOn;
-    const { origins, sender } = this.#arrival;
-    const { host } = new URL(request.url);
-    const headers: Record<string, string> = { host, ...Object.fromEntries(request.headers) };
-    if (isOfForeignPage(headers, origins)) delete headers["cookie"];
-    const credentials = credentialsOf({ headers, remoteAddress: sender.remoteAddress });
+  call(call: HandleCall, perform: HandleCallee["call"]): Promise<unknown> {
+    const life = this.#life;
     try {
-      const principal = await access.admit(credentials);
-      const logins = (this.#logins ??= new Map<string, RouteLogin>());
-      if (logins.has(principal.id) && logins.get(principal.id)!.failure === undefined)
-        return principal;
-      const login = new RouteLogin(this.#node, credentials, principal);
-      logins.set(principal.id, login);
-      void sender.over.then(() => login.stop());
-      return principal;
-    } catch (error) {
-      if (error instanceof LatticeError && error.code === "unauthenticated") return undefined;
-      throw error;
-    }
-  }
-
-  clientAs(principal: Principal | undefined): NodeClient {
-    const interceptor: Interceptor = {
-      principal,
-      call: (call, perform) => this.#call(call, perform, principal),
-      watch: (watch, perform) => this.#watch(watch, perform, principal),
-    };
-    return clientOf(calleesOf(this.#node, interceptor));
-  }
-
-  #call(call: HandleCall, perform: HandleCallee["call"], user?: Principal): Promise<unknown> {
-    try {
-      if (user !== undefined) checkCall(this.#node, call, this.#standing(user));
+      if (life.lateness !== undefined) throw life.lateness;
+      if (this.principal !== undefined) checkCall(this.#node, call, this.#standing(this.principal));
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       return Promise.reject(error);
     }
-    if (this.#turn.traceIdIfAny === "" || call.options.traceparent !== undefined)
-      return perform(call);
-    const { traceparent } = this.#turn.trace;
-    return perform({ ...call, options: { ...call.options, traceparent } });
+    const result = perform(this.#completed(call));
+    const { registry } = this.#node;
+    const isChange =
+      registry.has(call.functionName) && mayWrite(call, registry.find(call.functionName));
+    return isChange ? life.noteChange(result) : result;
   }
 
-  /** A watch ends with the response. A user's also ends with the login, as it does on a connection. */
-  #watch(watch: HandleWatch, perform: HandleCallee["watch"], user?: Principal): Watch<unknown> {
-    const values = perform(user ? permittedWatch(this.#node, watch, this.#standing(user)) : watch);
+  /** Adds the request's trace and, to a trusted call with an idempotency key, its user. */
+  #completed(call: HandleCall): HandleCall {
+    const { run, user } = this.#life;
+    const { options } = call;
+    const traceparent = options.traceparent === undefined ? run.traceparent : undefined;
+    const traced = traceparent ? { ...call, options: { ...options, traceparent } } : call;
+    const isKeyed = this.principal === undefined && options.idempotencyKey !== undefined;
+    return isKeyed ? { ...traced, user } : traced;
+  }
+
+  watch(watch: HandleWatch, perform: HandleCallee["watch"]): Watch<unknown> {
+    const [node, user] = [this.#node, this.principal];
+    const values = perform(user ? permittedWatch(node, watch, this.#standing(user)) : watch);
     return watchUntil(values, (end) => {
-      const login = user && this.#logins?.get(user.id);
-      const expiry = user && atExpiry(this.#node, user, end);
-      const open = this.#openWatches();
-      if (open.isOver) end();
-      else if (login?.failure !== undefined) end(login.failure);
-      for (const ends of [open.ends, login?.watches]) ends?.add(end);
+      const forget = this.#life.addWatch(end);
+      const expiry = user && atExpiry(node, user, (error) => end(outlive(error)));
       return () => {
-        for (const ends of [open.ends, login?.watches]) ends?.delete(end);
+        forget();
         expiry?.cancel();
       };
     });
   }
 
-  #openWatches(): OpenWatches {
-    if (this.#watches !== undefined) return this.#watches;
-    const open: OpenWatches = { ends: new Set(), isOver: false };
-    this.#watches = open;
-    void this.#arrival.sender.over.then(() => {
-      open.isOver = true;
-      for (const end of open.ends) end();
-    });
-    return open;
-  }
-
   /** @throws LatticeError if the user's login has ended */
   #standing(user: Principal): Principal {
-    const failure = this.#logins?.get(user.id)?.failure;
-    if (failure !== undefined) throw failure;
+    const failure = this.#life.endOfLogin(user);
+    if (failure !== undefined) throw outlive(failure);
     return user;
   }
 }

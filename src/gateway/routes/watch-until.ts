@@ -1,6 +1,5 @@
 /** Lets something other than its reader end a watch. */
 import type { Watch } from "../../definition/calling/watch.ts";
-import type { LatticeError } from "../../model/error.ts";
 
 /**
  * @param begin is called for each loop over the watch, and returns a function that is called when the
@@ -8,14 +7,14 @@ import type { LatticeError } from "../../model/error.ts";
  */
 export function watchUntil(
   watch: Watch<unknown>,
-  begin: (end: (error?: LatticeError) => void) => () => void,
+  begin: (end: (error?: Error) => void) => () => void,
 ): Watch<unknown> {
   return {
     request: watch.request,
     sync: () => watch.sync(),
     [Symbol.asyncIterator]() {
       const values = watch[Symbol.asyncIterator]();
-      let failure: LatticeError | undefined;
+      let failure: Error | undefined;
       const over = begin((error) => {
         failure ??= error;
         void values.return!();

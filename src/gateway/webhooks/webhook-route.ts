@@ -1,6 +1,6 @@
 /**
  * The route `/webhooks/{name}`, which needs no token. It reads the whole request, and then runs the
- * webhook like a handler (`../request-turn.ts`).
+ * webhook like a handler (`webhook-turn.ts`).
  */
 import { quote } from "../../definition/checks/known-names.ts";
 import { webhookOf, type ReceivedWebhookRequest } from "../../definition/webhook.ts";
@@ -11,9 +11,9 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { textOf } from "../../platform/text.ts";
 import { RefusalLog } from "../../runtime/links/refusal-log.ts";
 import type { HttpAnswer, HttpHeaders } from "../../transport/http.ts";
-import { runRequest, webhookOperation } from "../request-turn.ts";
 import { checkMethod, type RoutedRequest } from "../router.ts";
 import { runWebhook, senderHeader } from "./run-webhook.ts";
+import { runInTurn } from "./webhook-turn.ts";
 
 export class WebhookRoute {
   /** The total size of the bodies of all unanswered webhook requests. */
@@ -49,15 +49,13 @@ export class WebhookRoute {
   #run(node: LatticeNode, name: string, request: ReceivedWebhookRequest): Promise<HttpAnswer> {
     const { clock, logger } = node.parts.foundation.platform;
     const refusals = (this.#refusals ??= new RefusalLog(clock, logger));
-    return runRequest(node, {
+    return runInTurn(node, {
       functionName: name,
-      operation: webhookOperation,
       principal: webhookPrefix + name,
       traceparent: request.headers["traceparent"] ?? "",
       body: request.body,
       run: (definition, context) =>
         runWebhook(webhookOf(definition)!, request, { node, context, refusals }),
-      bytesOf: ({ body }) => (body as Uint8Array | string).length,
     });
   }
 }

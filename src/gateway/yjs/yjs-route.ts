@@ -31,7 +31,7 @@ interface Target {
   readonly principal: Principal;
 }
 
-const prefix = "/yjs/";
+export const yjsPrefix = "/yjs/";
 
 export class YjsRoute {
   readonly #platform: Platform;
@@ -54,7 +54,7 @@ export class YjsRoute {
    * status of a failed upgrade.
    */
   readonly onSocket: SocketRoute = (request) => {
-    if (!request.target.startsWith(prefix)) return undefined;
+    if (!request.target.startsWith(yjsPrefix)) return undefined;
     return this.#admit(request).catch((error: unknown): SocketTaker => ({
       maxFrameBytes: limits.helloFrameBytesMax,
       accept: (connection) => {
@@ -65,7 +65,7 @@ export class YjsRoute {
   };
 
   async #admit({ target, headers, remoteAddress }: SocketRequest): Promise<SocketTaker> {
-    const [path = "", ...query] = target.slice(prefix.length).split("?");
+    const [path = "", ...query] = target.slice(yjsPrefix.length).split("?");
     const token = new URLSearchParams(query.join("?")).get("token") ?? tokenIn(headers);
     const credentials = { token, headers, remoteAddress };
     const principal = await this.#ready().access.admit(credentials);

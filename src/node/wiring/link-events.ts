@@ -7,6 +7,7 @@ import { unansweredRedialMs } from "../../runtime/partitions/peer-status-table.t
 import { stopAllAdvice } from "../../wire/agreement.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { receive } from "./node-messages.ts";
+import { hostOfPeer } from "../../transport/address.ts";
 
 /** The refusal codes which mean that two nodes cannot form a cluster. */
 const mismatches = new Set(["cluster_mismatch", "settings_mismatch", "protocol_mismatch"]);
@@ -121,7 +122,7 @@ function refusalEvents(
       refusals.warn(`${problem}: ${advice}`, peer, { peer });
     },
     strangerRefused: (remoteAddress, message) => {
-      const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(":"));
+      const host = hostOfPeer(remoteAddress);
       refusals.warn("refused a node that does not share the secret", host, { host, message });
     },
   };

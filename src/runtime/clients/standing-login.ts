@@ -30,6 +30,8 @@ export interface StandingLoginOptions {
   readonly principal: Principal;
   /** Whether the login mostly ends within a second, so that `auth` is not asked again before that. */
   readonly isBrief?: boolean;
+  /** Whether the login may be that of a guest, for whom `auth` makes up a new id each time. @default true */
+  readonly mayBeGuest?: boolean;
   /** Called when a check has found the same user, whose grants may have grown. */
   readonly confirmed?: (principal: Principal) => void;
   /**
@@ -63,9 +65,19 @@ export class StandingLogin {
     this.#principal = snapshotOf(principal);
     options.access.rechecks.add(this.#recheck);
     if (principal.expiresAt !== undefined) return;
-    const recognize = (): void => void this.#recognize(secondTriesMax);
-    if (options.isBrief === true) this.#timer = options.timers.after(secondTryMs, recognize);
-    else recognize();
+    if (options.mayBeGuest === false) this.#checkLater();
+    else if (options.isBrief === true)
+      this.#timer = options.timers.after(secondTryMs, () => this.turnsOutLong());
+    else this.turnsOutLong();
+  }
+
+  /** Finds out now whether a brief login is a guest's. */
+  turnsOutLong(): void {
+    const { principal, mayBeGuest = true } = this.#options;
+    if (this.#checkCount > 0 || !mayBeGuest) return;
+    if (principal.expiresAt !== undefined || isBuiltIn(principal)) return;
+    this.#timer?.cancel();
+    void this.#recognize(secondTriesMax);
   }
 
   readonly #recheck = (former: FormerAuth | undefined): void => {
@@ -82,7 +94,11 @@ export class StandingLogin {
 
   /** Only right after the login can a guest be told from a user, whom `auth` may treat as a guest after a sign-out. */
   async #recognize(triesLeft: number): Promise<void> {
-    const again = await this.#ask();
+    let { id } = this.#principal;
+    let again = await this.#ask();
+    // A user who has signed out meanwhile differs once, whereas a guest differs every time.
+    if (again !== undefined && !(again instanceof LatticeError) && again.id !== id)
+      [id, again] = [again.id, await this.#ask()];
     if (again === undefined) return;
     if (again instanceof LatticeError && triesLeft > 1 && !isRefusal(again)) {
       this.#timer = this.#options.timers.after(
@@ -91,7 +107,7 @@ export class StandingLogin {
       );
       return;
     }
-    this.#isGuest = !(again instanceof LatticeError) && again.id !== this.#principal.id;
+    this.#isGuest = !(again instanceof LatticeError) && again.id !== id;
     this.#checkLater();
   }
 

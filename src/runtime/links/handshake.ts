@@ -6,7 +6,7 @@ import type { HelloJudgement } from "../../membership/duplicate-id-guard.ts";
 import type { BootId } from "../../model/ids.ts";
 import { isLinkLocal } from "../../model/link-local.ts";
 import { protocol } from "../../model/version.ts";
-import { parseAddress } from "../../transport/address.ts";
+import { hostOfPeer, parseAddress } from "../../transport/address.ts";
 import { isLoopbackAddress, isLoopbackHost } from "../../transport/loopback.ts";
 import { agree } from "../../wire/agreement.ts";
 import type {
@@ -73,7 +73,7 @@ export function refuseAddress(
 ): RefusedMessage | undefined {
   const stated = parseAddress(peer?.address ?? "")?.host;
   if (stated === undefined) return undefined;
-  const seen = remoteAddress.slice(0, remoteAddress.lastIndexOf(":")).replace(/^::ffff:/, "");
+  const seen = hostOfPeer(remoteAddress);
   const isElsewhere = isLoopbackHost(stated) && !isLoopbackAddress(seen);
   if (!isElsewhere && !isLinkLocal(stated)) return undefined;
   return refusal(

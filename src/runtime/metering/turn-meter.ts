@@ -37,6 +37,8 @@ export const largeResultBytes = 16 * 1024;
 export class TurnMeter {
   readonly metering: Metering;
   readonly failures: HandlerFailures;
+  /** The time that all turns have been charged so far. */
+  spentMs = 0;
   readonly #clock: Clock;
   /** The start time of the running turn, or of the first turn if several are timed together. */
   #beganAt = 0;
@@ -194,6 +196,7 @@ export class TurnMeter {
   }
 
   #spent(turn: Turn, ms: number): void {
+    this.spentMs += ms;
     this.metering.spent(turn.request.address, ms);
     for (const onSpent of this.#onSpent) onSpent(turn, ms);
   }

@@ -13,7 +13,7 @@ export interface CodeSite {
    * The name of the user code as shown to operators, such as `[index]`. The brackets distinguish it
    * from a handler.
    */
-  readonly operation: `[${string}]`;
+  readonly operation: `[${string}]` | "(route)";
   /**
    * Tracks whether asynchronous user code has finished. After that, the watchdog no longer blames
    * it for a hang or crash in a callback that it left behind.

@@ -1,5 +1,6 @@
 /** The span of a turn, in the trace of its caller or in a new one. */
 import type { Trace } from "../../definition/contexts.ts";
+import type { LatticeError } from "../../model/error.ts";
 import {
   firstFlags,
   isTraceparent,
@@ -12,7 +13,6 @@ import {
 } from "../../model/traceparent.ts";
 import type { Span, Tracer } from "../../platform/platform.ts";
 import { spanOf } from "../../platform/traced-call.ts";
-import type { TurnOutcome } from "./ports.ts";
 import type { TurnRequest } from "./turn-request.ts";
 import type { TurnServices } from "./turn-services.ts";
 
@@ -42,10 +42,14 @@ export class RecordedSpan {
   /** The child span that covers the wait for replication. */
   #copies: Span | undefined;
 
-  constructor(tracer: Tracer, { address, operation, metadata }: TurnRequest) {
+  constructor(
+    tracer: Tracer,
+    { address, operation }: Pick<TurnRequest, "address" | "operation">,
+    parent: string,
+  ) {
     const { functionName, key } = address;
     this.#tracer = tracer;
-    this.#span = tracer.begin(spanOf({ functionName, key, operation }, "server", metadata.trace));
+    this.#span = tracer.begin(spanOf({ functionName, key, operation }, "server", parent));
     const { traceparent } = this.#span;
     if (traceparent === "") return;
     const ids = { traceId: traceIdOf(traceparent), spanId: spanIdOf(traceparent) };
@@ -61,8 +65,7 @@ export class RecordedSpan {
     this.#copies = this.#tracer.begin({ name: "copies", kind: "internal", parent });
   }
 
-  end(outcome: TurnOutcome): void {
-    const error = outcome.type === "failed" ? outcome.error : undefined;
+  end(error: LatticeError | undefined): void {
     this.#copies?.end(error);
     this.#span.end(error);
   }

@@ -218,7 +218,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#inFlightCount += 1;
     const { tracer } = this.#services.platform;
     if (tracer !== undefined && !turn.operation.isInternal)
-      turn.record(new RecordedSpan(tracer, turn.request));
+      turn.record(new RecordedSpan(tracer, turn.request, turn.request.metadata.trace));
   }
 
   /**
@@ -835,7 +835,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     turn.enter("settled");
     this.#inFlightCount -= 1;
     if (turn.openId > 0) this.#open.delete(turn);
-    turn.span?.end(outcome);
+    turn.span?.end(outcome.type === "failed" ? outcome.error : undefined);
     if (turn.part?.isRoot === true) turn.part.ended();
     if (turn.successor !== undefined) return;
     if (outcome.type === "failed") this.#order.failed(turn, outcome.error);

@@ -3,9 +3,15 @@
  * there are connections, so it does not keep the process alive on its own.
  */
 import type { Timer, Timers } from "../../platform/platform.ts";
+import {
+  maxBufferedBytesDefault,
+  pongTimeoutMsDefault,
+  silentMsDefault,
+  stuckMsDefault,
+} from "../limits.ts";
 import type { ConnectionLimits, WebSocketConnection } from "./websocket-connection.ts";
 
-export interface ConnectionTimes {
+interface ConnectionTimes {
   readonly maxBufferedBytes: number;
   readonly stuckMs: number;
   readonly silentMs: number;
@@ -26,15 +32,16 @@ export class ConnectionSet {
   readonly #connections = new Set<WebSocketConnection>();
   #timer: Timer | undefined;
 
-  constructor(timers: Timers, times: ConnectionTimes) {
-    const { stuckMs, silentMs, pongTimeoutMs } = times;
+  constructor(timers: Timers, times: Partial<ConnectionTimes> = {}) {
+    const { stuckMs = stuckMsDefault, silentMs = silentMsDefault } = times;
+    const { pongTimeoutMs = pongTimeoutMsDefault } = times;
     this.#timers = timers;
     this.#roundMs = Math.min(
       roundMsMax,
       Math.min(stuckMs, silentMs, pongTimeoutMs) / roundsPerLimit,
     );
     this.limits = {
-      maxBufferedBytes: times.maxBufferedBytes,
+      maxBufferedBytes: times.maxBufferedBytes ?? maxBufferedBytesDefault,
       stuckRounds: Math.ceil(stuckMs / this.#roundMs),
       silentRounds: Math.ceil(silentMs / this.#roundMs),
       pongRounds: Math.ceil(pongTimeoutMs / this.#roundMs),

@@ -54,17 +54,22 @@ export function connectionFailure(error: Error): Ending {
 }
 
 /** The error for a listener that could not bind, with advice on what to do. */
-export function listenFailure(host: string, port: number, error: Error): LatticeError {
+export function listenFailure(
+  host: string,
+  port: number,
+  error: Error,
+  option: string,
+): LatticeError {
   const [code = ""] = errorCodes(error);
   const where = `port ${port} on ${host}`;
   const details = { cause: error };
   switch (code) {
     case "EADDRINUSE":
-      return portInUse(host, port, error);
+      return portInUse(host, port, error, option);
     case "EACCES":
       return new LatticeError(
         "permission_denied",
-        `${where} needs privileges that this process lacks: choose one above 1023 with --port`,
+        `${where} needs privileges that this process lacks: choose one above 1023 (${option})`,
         details,
       );
     case "EADDRNOTAVAIL":

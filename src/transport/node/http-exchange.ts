@@ -4,6 +4,7 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { LatticeError } from "../../model/error.ts";
 import { nodeClock } from "../../platform/node/node-clock.ts";
+import { hostAndPort } from "../address.ts";
 import { bodyTooLarge, joined } from "../http-body.ts";
 import type { HttpHandler, HttpHeaders, HttpRequest } from "../http.ts";
 import { stuckMsDefault, streamSilenceMsMax } from "../limits.ts";
@@ -85,8 +86,7 @@ class IncomingRequest implements HttpRequest {
   }
 
   get remoteAddress(): string {
-    const { remoteAddress = "?", remotePort = 0 } = this.#request.socket;
-    return `${remoteAddress}:${remotePort}`;
+    return hostAndPort(this.#request.socket);
   }
 
   get ageMsMax(): number {

@@ -12,6 +12,7 @@
 import type { Buffer } from "node:buffer";
 import type { WebSocket } from "ws";
 import { checkClose, noStatusCode, abnormalCode, unsupportedDataCode } from "../close-code.ts";
+import type { SocketWire } from "../exchange.ts";
 import type { HttpHeaders } from "../http.ts";
 import {
   highWaterBytes,
@@ -46,9 +47,9 @@ const bytesPerRound = 1024 * 1024;
  * progress.
  */
 const crowdedRounds = 2;
-const frameOptions = { binary: true, compress: false, fin: true };
+const frameOptions = { compress: false, fin: true };
 
-export class WebSocketConnection implements Connection {
+export class WebSocketConnection implements Connection, SocketWire {
   readonly remoteAddress: string;
   isProven = false;
   isRelayed = false;
@@ -70,7 +71,7 @@ export class WebSocketConnection implements Connection {
    * The queue of outgoing frames. Those before index `#next` have already been passed to the `ws`
    * socket.
    */
-  #queue: Uint8Array[] = [];
+  #queue: (Uint8Array | string)[] = [];
   #next = 0;
   #queuedBytes = 0;
   #isAboveHighWater = false;
@@ -121,7 +122,7 @@ export class WebSocketConnection implements Connection {
     this.#handlers = handlers;
   }
 
-  send(frame: Uint8Array): void {
+  send(frame: Uint8Array | string): void {
     if (this.#state !== "open") return;
     if (this.#queuedBytes > 0 || this.#socket.bufferedAmount > givenBytesMax) {
       this.#queue.push(frame);
@@ -148,13 +149,15 @@ export class WebSocketConnection implements Connection {
 
   close(code: number, reason: string): void {
     const text = checkClose(code, reason);
-    if (this.#state === "opening") {
-      this.abandon(ending("closed", reason, code));
-    } else if (this.#state === "open") {
-      this.#giveMore(Infinity);
-      this.#state = "closing";
-      this.#socket.close(code, text);
-    }
+    if (this.#state === "opening") this.abandon(ending("closed", reason, code));
+    else this.closeWith(code, text);
+  }
+
+  closeWith(code: number | undefined, reason: string): void {
+    if (this.#state !== "open") return;
+    this.#giveMore(Infinity);
+    this.#state = "closing";
+    this.#socket.close(code, reason);
   }
 
   /**
@@ -242,6 +245,7 @@ export class WebSocketConnection implements Connection {
       this.#handlers.frame(new Uint8Array(data.buffer, data.byteOffset, data.byteLength));
       return;
     }
+    if (this.#handlers.text !== undefined) return this.#handlers.text(data.toString());
     this.#state = "closing";
     this.#ending ??= ending("closed", "the peer sent a text frame", unsupportedDataCode);
     this.#socket.close(unsupportedDataCode, "binary frames only");

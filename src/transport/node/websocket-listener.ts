@@ -1,6 +1,7 @@
 /**
- * The one port of a node. WebSocket upgrades of `/` become connections; everything else is offered
- * to registered handlers (the gateway), and refused if none takes it.
+ * The port of a node. WebSocket upgrades of `/` become connections; everything else is offered to the
+ * application's routes and to registered handlers (the gateway), and refused if none takes it. The routes may
+ * have a second port, on which they get everything but webhooks.
  *
  * Before any handler sees a request, `port-policy.ts` decides whether its sender may come, and
  * sockets that do not finish their handshake are limited in number and time (`port.ts`).
@@ -9,13 +10,19 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Server } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Timers } from "../../platform/platform.ts";
-import { checkHost, checkPort, hostDefault } from "../binding.ts";
+import { checkHost, checkPort, hostDefault, portOption } from "../binding.ts";
 import type { Listener } from "../transport.ts";
+import { ConnectionSet } from "./connection-set.ts";
 import { listenFailure } from "./failure.ts";
-import { allowSlowUploads, answerWithRoutes, type PortRoutes } from "./fetch-exchange.ts";
 import type { InheritedSocket } from "./inherited-socket.ts";
+import {
+  allowSlowUploads,
+  PortExchange,
+  responseToUpgrade,
+  type PortRoutes,
+} from "./port-exchange.ts";
 import { isEncrypted, isRelayed, refusalOf, type PortPolicy } from "./port-policy.ts";
-import { openPort } from "./port.ts";
+import { openPort, type Port } from "./port.ts";
 import type { Visits } from "./visits.ts";
 
 /** Offers an HTTP request to a handler. A handler that returns true must end the response. */
@@ -37,6 +44,8 @@ export type LinkHandler = (
 ) => boolean;
 
 export interface WebSocketListener extends Listener {
+  /** The address of the routes' own port, as `http://host:port`. */
+  readonly routesAddress: string | undefined;
   /**
    * Adds a request handler, and returns a function that removes it. Handlers are tried in the order
    * of registration.
@@ -56,6 +65,7 @@ export interface PortOptions {
   readonly inherited?: InheritedSocket | undefined;
   readonly visits?: Visits | undefined;
   readonly routes?: PortRoutes | undefined;
+  readonly routesPort?: number | undefined;
 }
 
 /**
@@ -70,60 +80,102 @@ export async function listenHttp(
   acceptLink: LinkHandler,
   hangUpTimers: Timers | undefined,
 ): Promise<WebSocketListener> {
-  const { host = hostDefault, port, inherited, visits, routes } = options;
+  const { host = hostDefault, port, inherited, visits, routes, routesPort } = options;
   const hasTls = isEncrypted(host, policy);
   if (!hasTls && policy.insecure !== true) checkHost(host);
   checkPort(port);
   const requestHandlers: RequestHandler[] = [];
   const upgradeHandlers: UpgradeHandler[] = [];
-  const { server, speakers, close, hangUp } = openPort(
-    hasTls || policy.certificate !== undefined,
-    policy.certificate,
-  );
-  for (const speaker of speakers) {
-    if (routes !== undefined) allowSlowUploads(speaker);
-    speaker.on("request", (request, response) => {
-      request.url = plainTarget(request.url ?? "");
-      const isOfRoutes = routes?.takes(request.url) === true;
-      const refused = refusalOf(request, { host, isLink: false, isOfRoutes }, policy);
-      if (refused !== undefined) answer(response, parseInt(refused.status), refused.text);
-      else if (isOfRoutes) void answerWithRoutes(routes, request, response);
-      else if (!requestHandlers.some((take) => take(request, response)))
-        answer(response, 404, emptyText);
-    });
-    speaker.on("upgrade", (request, socket: Duplex, head) => {
-      socket.on("error", ignoreReset);
-      request.url = plainTarget(request.url ?? "");
-      const isLink = isLinkTarget(request.url);
-      const refused = refusalOf(request, { host, isLink }, policy);
-      if (refused !== undefined) refuseUpgrade(socket, refused.status, refused.text);
-      else if (isLink) {
-        if (acceptLink(request, socket, head, isRelayed(request, policy))) return;
-        refuseUpgrade(socket, "503 Service Unavailable", fullText);
-      } else if (!upgradeHandlers.some((take) => take(request, socket, head))) {
-        refuseUpgrade(socket, "404 Not Found", emptyText);
-      }
-    });
+  // These have a set of their own, so that they cannot use up the room for the links of nodes.
+  const socketsOfRoutes = routes && new ConnectionSet(routes.timers);
+  const ports: Port[] = [];
+
+  function takeRequest(
+    request: IncomingMessage,
+    response: ServerResponse,
+    isOfRoutes: boolean,
+  ): void {
+    const refused = refusalOf(request, { host, isLink: false, isOfRoutes }, policy);
+    if (refused !== undefined) answer(response, parseInt(refused.status), refused.text);
+    else if (isOfRoutes) routes!.answer(new PortExchange(response, routes!.timers));
+    else if (!requestHandlers.some((take) => take(request, response)))
+      answer(response, 404, emptyText);
   }
-  visits?.watch(server, speakers);
-  if (inherited === undefined) await bind(server, host, port);
-  else inherited.feed(server);
-  let isOpen = true;
-  return {
-    address: addressOf(inherited?.address ?? (server.address() as AddressInfo), hasTls),
-    onRequest: (handler) => register(requestHandlers, handler),
-    onUpgrade: (handler) => register(upgradeHandlers, handler),
-    close() {
-      // The descriptor is closed within the call; open connections only delay the server's event.
-      if (isOpen) {
-        isOpen = false;
-        inherited?.close();
-        close();
-        if (hangUpTimers !== undefined) hangUp(hangUpTimers);
-      }
-      return Promise.resolve();
-    },
-  };
+
+  function takeUpgrade(
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    isOfRoutes: boolean,
+  ): void {
+    const isLink = !isOfRoutes && isLinkTarget(request.url!);
+    const refused = refusalOf(request, { host, isLink, isOfRoutes }, policy);
+    if (refused !== undefined) refuseUpgrade(socket, refused.status, refused.text);
+    else if (isOfRoutes) {
+      // Node.js wraps the socket of a request that has a body.
+      const response = socket === request.socket ? responseToUpgrade(request) : undefined;
+      const upgrade = { head, connections: socketsOfRoutes! };
+      if (response === undefined) request.socket.destroy();
+      else routes!.answer(new PortExchange(response, routes!.timers, upgrade));
+    } else if (isLink) {
+      if (acceptLink(request, socket, head, isRelayed(request, policy))) return;
+      refuseUpgrade(socket, "503 Service Unavailable", fullText);
+    } else if (!upgradeHandlers.some((take) => take(request, socket, head))) {
+      refuseUpgrade(socket, "404 Not Found", emptyText);
+    }
+  }
+
+  /** @param areRoutesMeant whether the application's routes get a request with this path and query */
+  function open(areRoutesMeant: PortRoutes["takes"]): Server {
+    const opened = openPort(hasTls || policy.certificate !== undefined, policy.certificate);
+    ports.push(opened);
+    for (const speaker of opened.speakers) {
+      if (routes !== undefined) allowSlowUploads(speaker);
+      speaker.on("request", (request, response) => {
+        request.url = plainTarget(request.url ?? "");
+        takeRequest(request, response, areRoutesMeant(request.url, false));
+      });
+      speaker.on("upgrade", (request, socket: Duplex, head) => {
+        socket.on("error", ignoreReset);
+        request.url = plainTarget(request.url ?? "");
+        takeUpgrade(request, socket, head, areRoutesMeant(request.url, true));
+      });
+    }
+    visits?.watch(opened.server, opened.speakers);
+    return opened.server;
+  }
+
+  function close(): Promise<void> {
+    // A descriptor is closed within the call; open connections only delay the server's event.
+    if (ports.length > 0) inherited?.close();
+    for (const opened of ports.splice(0)) {
+      opened.close();
+      if (hangUpTimers !== undefined) opened.hangUp(hangUpTimers);
+    }
+    return Promise.resolve();
+  }
+
+  try {
+    const server = open((target, isWebSocket) => routes?.takes(target, isWebSocket) === true);
+    if (inherited === undefined) await bind(server, host, port, portOption);
+    else inherited.feed(server);
+    let routesAddress: string | undefined;
+    if (routes !== undefined && routesPort !== undefined) {
+      const ofRoutes = open((target, isWebSocket) => isWebSocket || !routes.isWebhook(target));
+      await bind(ofRoutes, host, routesPort, "--routes-port, routesPort");
+      routesAddress = addressOf(ofRoutes.address() as AddressInfo, hasTls).replace("ws", "http");
+    }
+    return {
+      address: addressOf(inherited?.address ?? (server.address() as AddressInfo), hasTls),
+      routesAddress,
+      onRequest: (handler) => register(requestHandlers, handler),
+      onUpgrade: (handler) => register(upgradeHandlers, handler),
+      close,
+    };
+  } catch (error) {
+    await close();
+    throw error;
+  }
 }
 
 export const emptyText =
@@ -143,10 +195,11 @@ export function isLinkTarget(target: string): boolean {
   return target === "/" || target.startsWith("/?");
 }
 
-function bind(server: Server, host: string, port: number): Promise<void> {
+/** @param option names the flag and the option that choose the port */
+function bind(server: Server, host: string, port: number, option: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const failed = (error: Error): void => {
-      reject(listenFailure(host, port, error));
+      reject(listenFailure(host, port, error, option));
     };
     server.once("error", failed);
     server.listen({ host: host.replace(/^\[(.*)\]$/, "$1"), port }, () => {

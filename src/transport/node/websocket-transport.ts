@@ -1,21 +1,14 @@
 /** WebSockets in Node.js: the transport of nodes, and of clients outside browsers. */
 import type { IncomingMessage } from "node:http";
-import type { WebSocket, WebSocketServer } from "ws";
+import type { WebSocket } from "ws";
 import { withLogin, withoutLogin } from "../../model/address-login.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { HttpRequest } from "../http.ts";
 import {
-  chunkBytesMin,
-  closeTimeoutMs,
   connectionCountMax,
   dialTimeoutMsDefault,
-  fragmentCountMax,
-  maxBufferedBytesDefault,
   maxFrameBytesDefault,
-  pongTimeoutMsDefault,
-  silentMsDefault,
-  stuckMsDefault,
   unfinishedHandshakeCountMax,
 } from "../limits.ts";
 import type {
@@ -29,7 +22,7 @@ import type {
 import { abnormalCode, tooLargeCode } from "../close-code.ts";
 import { isLinkLocal } from "../../model/link-local.ts";
 import { proofHeader } from "../../platform/node/cluster-secret.ts";
-import { parseAddress } from "../address.ts";
+import { hostAndPort, parseAddress } from "../address.ts";
 import { linkRules } from "../../wire/link-rules.ts";
 import { ConnectionSet } from "./connection-set.ts";
 import { ending } from "./failure.ts";
@@ -38,6 +31,7 @@ import { AcceptingProof, DiallingProof } from "./link-proof.ts";
 import { addressesBehind, lookupReachable } from "./name-lookup.ts";
 import { encryptsLinks, type PortPolicy } from "./port-policy.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
+import { socketOptions, socketServer } from "./socket-options.ts";
 import { shareServer, type HttpServer } from "./shared-server.ts";
 import {
   listenHttp,
@@ -111,6 +105,8 @@ export class WebSocketTransport implements Transport {
   /** The number of WebSocket upgrades whose handler is still being chosen. */
   #undecidedCount = 0;
   #acceptLink: LinkHandler = () => false;
+  /** Where the routes' own port is reached, once the transport listens on one. */
+  routesAddress: string | undefined;
 
   constructor(timers: Timers, options: WebSocketTransportOptions = {}) {
     this.#timers = timers;
@@ -119,12 +115,7 @@ export class WebSocketTransport implements Transport {
     this.#onSocket = options.onSocket;
     this.#port = options.port;
     this.#hangsUp = options.hangsUp ?? false;
-    this.#connections = new ConnectionSet(timers, {
-      silentMs: options.silentMs ?? silentMsDefault,
-      pongTimeoutMs: options.pongTimeoutMs ?? pongTimeoutMsDefault,
-      stuckMs: options.stuckMs ?? stuckMsDefault,
-      maxBufferedBytes: options.maxBufferedBytes ?? maxBufferedBytesDefault,
-    });
+    this.#connections = new ConnectionSet(timers, options);
   }
 
   /** The number of connections that have not closed yet. */
@@ -224,6 +215,7 @@ export class WebSocketTransport implements Transport {
     );
     if (this.#onRequest !== undefined) listener.onRequest(this.#onRequest);
     listener.onUpgrade(this.#acceptOther);
+    this.routesAddress = listener.routesAddress;
     return listener;
   }
 
@@ -243,7 +235,7 @@ export class WebSocketTransport implements Transport {
 
   #accepted(socket: WebSocket, request: IncomingMessage): WebSocketConnection {
     const { limits, remove } = this.#connections;
-    const connection = new WebSocketConnection(socket, peerOf(request), limits, remove);
+    const connection = new WebSocketConnection(socket, hostAndPort(request.socket), limits, remove);
     connection.headers = request.headers;
     connection.stream = request.socket;
     this.#connections.add(connection);
@@ -259,7 +251,11 @@ export class WebSocketTransport implements Transport {
       refuseUpgrade(socket, "503 Service Unavailable", "");
       return true;
     }
-    const decided = this.#onSocket?.({ target, headers, remoteAddress: peerOf(request) });
+    const decided = this.#onSocket?.({
+      target,
+      headers,
+      remoteAddress: hostAndPort(request.socket),
+    });
     if (decided === undefined) return false;
     this.#undecidedCount += 1;
     void decided.then(({ maxFrameBytes, tooLargeCode: code, accept }) => {
@@ -319,10 +315,6 @@ function noMask(mask: Buffer): void {
   mask.fill(0);
 }
 
-function peerOf({ socket: { remoteAddress = "", remotePort = 0 } }: IncomingMessage): string {
-  return `${remoteAddress}:${remotePort}`;
-}
-
 /**
  * Changes the close code that `ws` sends for an oversized frame. `ws` has no option for that, so
  * this wraps `socket.close`, and recognizes the library's own call because it passes no reason.
@@ -332,41 +324,5 @@ function replaceTooLargeCode(socket: WebSocket, replacement: number): void {
   socket.close = (code, reason) => {
     if (code === tooLargeCode && reason === undefined) close(replacement, "message too large");
     else close(code, reason);
-  };
-}
-
-function socketServer(maxFrameBytes: number): WebSocketServer {
-  return new ws.WebSocketServer({
-    noServer: true,
-    clientTracking: false,
-    ...socketOptions(maxFrameBytes),
-  });
-}
-
-/**
- * Returns the `ws` options for all sockets. The library's types lack `maxFragments`,
- * `maxBufferedChunks` and `closeTimeout`, so these are added by an object spread, which the
- * compiler accepts.
- */
-function socketOptions(maxFrameBytes: number): {
-  perMessageDeflate: false;
-  maxPayload: number;
-  allowSynchronousEvents: true;
-  skipUTF8Validation: true;
-} {
-  const hardening = {
-    maxFragments: fragmentCountMax,
-    maxBufferedChunks: Math.max(fragmentCountMax, Math.ceil(maxFrameBytes / chunkBytesMin)),
-    closeTimeout: closeTimeoutMs,
-  };
-  return {
-    // Compression costs ten times as much as the rest of a small message, even if it gains nothing.
-    perMessageDeflate: false,
-    maxPayload: maxFrameBytes,
-    // Handles frames that arrive together in one go, which is worth a third of the throughput.
-    allowSynchronousEvents: true,
-    // Text frames are refused anyway.
-    skipUTF8Validation: true,
-    ...hardening,
   };
 }

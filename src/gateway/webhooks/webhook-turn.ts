@@ -1,41 +1,41 @@
 /**
- * Runs the code of a webhook or a route like a handler without state, so that the usual deadline, limits,
+ * Runs the code of a webhook like a handler without state, so that the usual deadline, limits,
  * watchdog, metrics, traces and usage apply. The request and its answer never leave this process.
  */
-import { answersRequests } from "../definition/routes.ts";
-import { plainMetadataWith } from "../model/call-metadata.ts";
-import { noBytes, noop } from "../model/empty.ts";
-import { LatticeError } from "../model/error.ts";
-import { readTraceparent } from "../model/traceparent.ts";
-import type { LatticeNode } from "../node/lattice-node.ts";
-import { TurnContext } from "../runtime/context/turn-context.ts";
-import type { TurnOperation } from "../runtime/operations.ts";
-import type { RegisteredFunction, RegisteredOperation } from "../runtime/registry/registry.ts";
-import { ownTurn, type PlainValues } from "../runtime/turns/turn-request.ts";
+import { webhookOf } from "../../definition/webhook.ts";
+import { plainMetadataWith } from "../../model/call-metadata.ts";
+import { noop } from "../../model/empty.ts";
+import { LatticeError } from "../../model/error.ts";
+import { readTraceparent } from "../../model/traceparent.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { TurnContext } from "../../runtime/context/turn-context.ts";
+import type { TurnOperation } from "../../runtime/operations.ts";
+import type { RegisteredFunction, RegisteredOperation } from "../../runtime/registry/registry.ts";
+import { ownTurn, type PlainValues } from "../../runtime/turns/turn-request.ts";
+import type { HttpAnswer } from "../../transport/http.ts";
 
-export const webhookOperation = "(webhook)";
-export const routeOperation = "(route)";
+const operation = "(webhook)";
 
-export interface RequestRun<T> {
+export interface WebhookRun {
   readonly functionName: string;
-  readonly operation: typeof webhookOperation | typeof routeOperation;
   readonly principal: string;
   readonly traceparent: string;
-  /** The request's body, if it has been read. It counts as the call's input. */
-  readonly body?: Uint8Array;
+  /** The request's body, which counts as the call's input. */
+  readonly body: Uint8Array;
   /** Runs users' code. It gets the definition that is current when the turn begins. */
-  readonly run: (definition: RegisteredFunction["definition"], context: TurnContext) => Promise<T>;
-  /** Returns how many bytes of the answer count as the call's result. */
-  readonly bytesOf?: (answer: T) => number;
+  readonly run: (
+    definition: RegisteredFunction["definition"],
+    context: TurnContext,
+  ) => Promise<HttpAnswer>;
 }
 
 /** Passes a run to its turn in place of an input, and keeps its answer. */
-class Job<T> implements PlainValues {
+class Job implements PlainValues {
   resultBytes = 0;
-  answer: T | undefined = undefined;
-  readonly #run: RequestRun<T>;
+  answer: HttpAnswer | undefined = undefined;
+  readonly #run: WebhookRun;
 
-  constructor(run: RequestRun<T>) {
+  constructor(run: WebhookRun) {
     this.#run = run;
   }
 
@@ -48,25 +48,24 @@ class Job<T> implements PlainValues {
 
   async run({ definition }: RegisteredFunction, context: TurnContext): Promise<void> {
     this.answer = await this.#run.run(definition, context);
-    this.resultBytes = this.#run.bytesOf?.(this.answer) ?? 0;
+    this.resultBytes = (this.answer.body as Uint8Array | string).length;
   }
 }
 
-/** Lets a node run requests. Call it once. */
-export function acceptRequestRuns(node: LatticeNode): void {
-  for (const name of [webhookOperation, routeOperation])
-    node.parts.hooks.operations.add(name, turnOperation(node, name));
+/** Lets a node run webhooks. Call it once. */
+export function acceptWebhookTurns(node: LatticeNode): void {
+  node.parts.hooks.operations.add(operation, turnOperation(node));
 }
 
 /** @throws LatticeError with which the turn has failed */
-export function runRequest<T>({ parts, isClosing }: LatticeNode, run: RequestRun<T>): Promise<T> {
-  const { functionName, operation, principal, traceparent, body = noBytes } = run;
+export function runInTurn({ parts, isClosing }: LatticeNode, run: WebhookRun): Promise<HttpAnswer> {
+  const { functionName, principal, traceparent, body } = run;
   const job = new Job(run);
   return new Promise((resolve, reject) => {
     if (isClosing) throw new LatticeError("unavailable", "this node is leaving: try again");
     const request = ownTurn({
       // The runtime needs a key for every turn, although these store nothing.
-      address: parts.addresses.of(functionName, operation.slice(1, -1)),
+      address: parts.addresses.of(functionName, "webhook"),
       operation,
       input: body,
       metadata: plainMetadataWith({ principal, trace: readTraceparent(traceparent) ?? "" }),
@@ -82,11 +81,11 @@ export function runRequest<T>({ parts, isClosing }: LatticeNode, run: RequestRun
   });
 }
 
-function turnOperation(node: LatticeNode, name: string): TurnOperation {
+function turnOperation(node: LatticeNode): TurnOperation {
   const operations = new WeakMap<RegisteredFunction, RegisteredOperation>();
   const operationOf = (registered: RegisteredFunction): RegisteredOperation => ({
     function: registered,
-    name,
+    name: operation,
     schema: undefined,
     quickRuns: 0,
     isQuery: false,
@@ -103,7 +102,7 @@ function turnOperation(node: LatticeNode, name: string): TurnOperation {
     resolve: ({ address: { functionName } }) => {
       const registered = node.registry.find(functionName);
       // The functions may have been reloaded while the request waited.
-      if (!answersRequests(registered.definition))
+      if (webhookOf(registered.definition) === undefined)
         throw new LatticeError("not_found", `${functionName} was removed`);
       return operations.getOrInsertComputed(registered, operationOf);
     },
