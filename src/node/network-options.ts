@@ -172,8 +172,7 @@ export function checkNetworkOptions(
   for (const address of join) checkJoinAddress(address);
   if (advertise !== undefined) checkAdvertised(advertise);
   const port = checkOption("startNode", "listen.port", listen.port, portRule);
-  if (routesPort === port && port !== 0 && listen.fd === undefined)
-    throw refusal(`routesPort must differ from the node's own port, ${port}`);
+  if (listen.fd === undefined) checkPortsDiffer(port, routesPort);
   return {
     nodeId,
     advertise,
@@ -188,6 +187,11 @@ export function checkNetworkOptions(
     linkSecret,
     tls: checkCertificate(tls),
   };
+}
+
+function checkPortsDiffer(port: number, routesPort: number | undefined): void {
+  if (routesPort === port && port !== 0)
+    throw refusal(`routesPort must differ from the node's own port, ${port}`);
 }
 
 function areSecrets(values: readonly unknown[]): boolean {

@@ -17,7 +17,7 @@ const realPaceMs = 1_000;
 /** A test's listeners are not guarded: what they throw fails the test. */
 export const ownedByTest: SocketOwner = {
   run: (listener) => listener(),
-  failed: (error) => void Promise.reject(error as Error),
+  failed: (error) => void Promise.reject(error),
   mayBuffer: () => true,
   closed: noop,
 };

@@ -14,11 +14,11 @@ export interface Exchange {
   readonly outlastsStop: boolean;
   /**
    * Returns the request. Call it once, and first.
-   * @param signal becomes the request's signal
+   * @param ending aborts the request's signal
    * @param closed is called once, when the exchange is over. It gets a reason if the sender has left too early
    * @throws TypeError if the Fetch API cannot express the request's host, path or method
    */
-  open(signal: AbortSignal, closed: (reason?: Error) => void): Request;
+  open(ending: AbortController, closed: (reason?: Error) => void): Request;
   /** Makes the reader of the request's body fail. */
   abortBody(reason: Error): void;
   /** Sends a whole response in one write. */

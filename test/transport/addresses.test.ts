@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { advertisedAddress } from "../../src/node/advertised-address.ts";
 import { refuseAddress } from "../../src/runtime/links/handshake.ts";
-import { formatAddress, parseAddress } from "../../src/transport/address.ts";
+import { formatAddress, hostAndPort, parseAddress } from "../../src/transport/address.ts";
 import { addressesBehind } from "../../src/transport/node/name-lookup.ts";
 
 test("an address has a host, and perhaps a scheme and a port", () => {
@@ -47,7 +47,7 @@ test("a node that others cannot dial where it says is refused with what to do", 
     weight: 1,
     settings: { partitionCount: 1, replicas: 1, placementVersion: 1 },
   });
-  const refused = refuseAddress(node("ws://127.0.0.1:7400"), "::ffff:10.0.0.7:50000");
+  const refused = refuseAddress(node("ws://127.0.0.1:7400"), hostAndPort({ remoteAddress: "::ffff:10.0.0.7", remotePort: 50_000 }));
   assert.equal(refused?.code, "settings_mismatch");
   assert.match(refused.message, /others cannot dial ws:.*such as 10\.0\.0\.7.*--advertise/);
   assert.equal(refuseAddress(node("ws://127.0.0.1:7400"), "127.0.0.1:50000"), undefined);

@@ -5,6 +5,7 @@ import { LatticeError } from "../../model/error.ts";
 import { callOn, currentHost, type Host } from "../../node/lasting-client.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
 import { LogThrottle } from "../../runtime/diagnostics/log-throttle.ts";
 import type { Goal } from "../../runtime/hooks.ts";
 import { RefusalLog } from "../../runtime/links/refusal-log.ts";
@@ -27,6 +28,7 @@ export class ApplicationRoutes {
   readonly #slice: TimeSlice;
   readonly #cost = new JobCost();
   readonly #queue = new LinkedList<RequestLife>();
+  #runCount = 0;
 
   constructor(node: LatticeNode) {
     const { settings, foundation, memory, hooks } = node.parts;
@@ -40,7 +42,7 @@ export class ApplicationRoutes {
     this.#services = {
       node,
       room,
-      lives: new Set(),
+      lives: new TransientMap(),
       throttle: new LogThrottle(node.parts.scheduler, logger),
       lateRoutes,
       onLateWrite: (error) => {
@@ -67,7 +69,7 @@ export class ApplicationRoutes {
     if (!isServing || parts.turns.refusesCalls || !room.admitsRequest)
       return sendFailure(exchange, 503);
     if (functionName === undefined) return sendFailure(exchange, 404);
-    const run = new RouteRun(this.#services, functionName);
+    const run = new RouteRun(this.#services, functionName, ++this.#runCount);
     const life = new RequestLife(this.#services, exchange, run);
     const { arrivedAt } = run.request;
     room.waitingCount += 1;
@@ -101,7 +103,10 @@ export class ApplicationRoutes {
     const { request, exchange, run } = life;
     if (run.hasEnded) return;
     // A deploy may have removed the routes while the request waited.
-    if (registry.routesName === undefined) return turnAway(life);
+    if (registry.routesName === undefined) {
+ turnAway(life);
+ return;
+}
     const route = routesOf(registry.find(registry.routesName).definition)!;
     if (exchange.canUpgrade && !this.#maySendCookies(request)) request.headers.delete("cookie");
     const ctx = routeContextOf(node, life, this.#origins);
@@ -133,7 +138,7 @@ export class ApplicationRoutes {
   #stop(): void {
     this.#deadlines.clear();
     for (let life; (life = this.#queue.shift()) !== undefined;) turnAway(life);
-    for (const life of this.#services.lives) life.stop();
+    for (const life of this.#services.lives.values()) life.stop();
   }
 }
 

@@ -44,7 +44,7 @@ export class PassedExchange implements Exchange {
     return this.#acceptSocket !== undefined && upgrade === "websocket";
   }
 
-  open(signal: AbortSignal, closed: (reason?: Error) => void): Request {
+  open({ signal }: AbortController, closed: (reason?: Error) => void): Request {
     const given = this.#given;
     const { url, method, headers } = given;
     if (given.bodyUsed)

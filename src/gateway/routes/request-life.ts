@@ -24,6 +24,7 @@ import { shown } from "../../model/shown.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { isOutlived, outlive, outliveLateWrites } from "../../platform/node/outlived-errors.ts";
 import type { Timers } from "../../platform/platform.ts";
+import type { TransientMap } from "../../platform/transient-map.ts";
 import type { Credentials } from "../../runtime/clients/access.ts";
 import { senderLeft, type Exchange } from "../../transport/exchange.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
@@ -42,8 +43,8 @@ const [policyCode, errorCode] = [1008, 1011];
 export interface LifeServices {
   readonly node: LatticeNode;
   readonly room: RequestRoom;
-  /** The requests that are not over. */
-  readonly lives: Set<RequestLife>;
+  /** The requests that are not over, by the numbers of their runs. */
+  readonly lives: TransientMap<number, RequestLife>;
   /** Logs a write to a stream that the node has cancelled. */
   readonly onLateWrite: (error: Error) => void;
 }
@@ -60,6 +61,8 @@ export class RequestLife {
   lateness: LatticeError | undefined;
   readonly #services: LifeServices;
   readonly #ending = new AbortController();
+  /** Why the signal was aborted. Asking the signal would create it. */
+  #reason: Error | undefined;
   #isRunning = true;
   #isOver = false;
   #isStream = false;
@@ -78,8 +81,8 @@ export class RequestLife {
     this.#services = services;
     this.exchange = exchange;
     this.run = run;
-    this.request = exchange.open(this.#ending.signal, (reason) => this.#close(reason));
-    services.lives.add(this);
+    this.request = exchange.open(this.#ending, (reason) => this.#close(reason));
+    services.lives.set(run.number, this);
   }
 
   /** Sends what the route has returned. */
@@ -87,7 +90,7 @@ export class RequestLife {
     this.#isRunning = false;
     try {
       const response = checked(result);
-      if (this.#isOver) response.body?.cancel(this.#ending.signal.reason).catch(noop);
+      if (this.#isOver) response.body?.cancel(this.#reason).catch(noop);
       else if (this.#socket !== undefined && response.ok && response.headers.has("upgrade"))
         this.#upgrade(this.#socket, response);
       else this.#send(response);
@@ -155,7 +158,7 @@ export class RequestLife {
   /** Lets a watch end with the request, at once if it comes too late. Returns a function that forgets it. */
   addWatch(end: EndWatch): () => void {
     const watches = (this.#watches ??= new Set());
-    if (this.#isOver || this.#ending.signal.aborted) {
+    if (this.#isOver || this.#reason !== undefined) {
       const why = "the request of this ctx is over: begin a watch with the ctx of an open one";
       end(this.#loginEnd ?? outlive(new LatticeError("cancelled", why)));
     } else {
@@ -244,7 +247,7 @@ export class RequestLife {
 
   /** Whether an error only reports that the request has been given up, which is no fault of the route. */
   #isEchoOfEnd(thrown: unknown): boolean {
-    return this.#ending.signal.aborted && isOutlived(thrown);
+    return this.#reason !== undefined && isOutlived(thrown);
   }
 
   #failLater(message: string, thrown: unknown): void {
@@ -282,9 +285,10 @@ export class RequestLife {
 
   /** Tells the route. This comes before its body is cancelled, so that a listener may still write to that. */
   #abort(reason: Error): void {
-    if (this.#ending.signal.aborted) return;
+    if (this.#reason !== undefined) return;
     outliveLateWrites(this.#services.onLateWrite);
-    this.#ending.abort(outlive(reason));
+    this.#reason = outlive(reason);
+    this.#ending.abort(reason);
     this.exchange.abortBody(reason);
     this.#endWatches(this.#isRunning ? reason : undefined);
   }
@@ -299,13 +303,12 @@ export class RequestLife {
     if (this.#isOver) return;
     this.#isOver = true;
     if (reason !== undefined) this.#abort(reason);
-    const { signal } = this.#ending;
-    if (signal.aborted) this.#writer?.cancel(signal.reason as Error);
+    if (this.#reason !== undefined) this.#writer?.cancel(this.#reason);
     if (this.#socket?.isAccepted === false) this.#dropSocket();
     this.#endWatches(undefined);
     for (const login of this.#logins?.values() ?? []) login.stop();
     if (this.#isStream) this.#services.room.releaseStream();
-    this.#services.lives.delete(this);
+    this.#services.lives.delete(this.run.number);
   }
 }
 

@@ -29,6 +29,7 @@ export interface RunServices {
 }
 
 export class RouteRun implements WheelEntry, TimedCall {
+  readonly number: number;
   /** Whether the route's code has returned or thrown. It may go on after its deadline. */
   isOver = false;
   /** Whether the run has been counted. */
@@ -53,9 +54,10 @@ export class RouteRun implements WheelEntry, TimedCall {
   #trace: Trace | undefined;
   #span: RecordedSpan | undefined;
 
-  constructor(services: RunServices, functionName: string) {
+  constructor(services: RunServices, functionName: string, number: number) {
     const { addresses, foundation } = services.node.parts;
     this.#services = services;
+    this.number = number;
     this.operation = { name: operation, function: { name: functionName } };
     const arrivedAt = foundation.platform.clock.now();
     this.request = { address: addresses.of(functionName, key), arrivedAt };

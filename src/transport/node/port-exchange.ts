@@ -10,6 +10,7 @@ import { hostAndPort } from "../address.ts";
 import { senderLeft, type Exchange, type ResponseHead, type SocketHandlers } from "../exchange.ts";
 import { maxFrameBytesDefault, streamSilenceMsMax } from "../limits.ts";
 import type { ConnectionSet } from "./connection-set.ts";
+import { RequestWithLazySignal } from "./lazy-signal.ts";
 import { RequestBody } from "./request-body.ts";
 import { socketServer } from "./socket-options.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
@@ -61,12 +62,16 @@ export class PortExchange implements Exchange {
     return this.#upgrade !== undefined;
   }
 
-  open(signal: AbortSignal, closed: (reason?: Error) => void): Request {
+  open(ending: AbortController, closed: (reason?: Error) => void): Request {
     const incoming = this.#incoming;
     const { method = "GET", headers } = incoming;
     const body = hasBody(incoming) ? new RequestBody(incoming, this.#timers) : undefined;
-    const init = { method, signal, body: body?.stream ?? null, duplex: "half" } as const;
-    const request = new Request(urlOf(incoming), init);
+    const init = { method, body: body?.stream ?? null, duplex: "half" } as const;
+    // Routers copy a request whose length is unknown, to limit its body.
+    const request =
+      "transfer-encoding" in headers
+        ? new Request(urlOf(incoming), { ...init, signal: ending.signal })
+        : new RequestWithLazySignal(urlOf(incoming), method === "GET" ? undefined : init, ending);
     // This takes half the time of passing the headers to the constructor.
     for (const name in headers) request.headers.append(name, String(headers[name]));
     if (body !== undefined) uploading.add(this.#socket);

@@ -109,17 +109,7 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
   key.write(to, call.key);
   names.write(bytes, call.operation);
   milliseconds.write(to, call.timeoutMs);
-  if ((present & parts.protection) !== 0) {
-    // There can be as many outboxes and timers as entities, so their names are not interned.
-    if (metadata.outbox || (metadata.path !== "" && metadata.caller.startsWith("@")))
-      names.writeInline(bytes, metadata.caller);
-    else names.write(bytes, metadata.caller);
-    bytes.varint(metadata.number);
-    bytes.varint(call.received);
-    bytes.varint(call.settled);
-    bytes.varint(metadata.endsAt);
-    path.write(to, metadata.path);
-  }
+  if ((present & parts.protection) !== 0) writeProtection(to, call);
   if (call.order !== undefined) writeOrder(to, call.order);
   if (metadata.user !== "") names.writeInline(bytes, metadata.user);
   if (acks !== 0) bytes.u8(acks);
@@ -135,6 +125,19 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
   if ((present & parts.trace) !== 0) writeTraceparent(bytes, metadata.trace);
   if (metadata.principal !== "") names.write(bytes, metadata.principal);
   bytes.raw(call.input);
+}
+
+function writeProtection(to: Outgoing, { metadata, received, settled }: CallMessage): void {
+  const { bytes, names } = to;
+  // There can be as many outboxes and timers as entities, so their names are not interned.
+  if (metadata.outbox || (metadata.path !== "" && metadata.caller.startsWith("@")))
+    names.writeInline(bytes, metadata.caller);
+  else names.write(bytes, metadata.caller);
+  bytes.varint(metadata.number);
+  bytes.varint(received);
+  bytes.varint(settled);
+  bytes.varint(metadata.endsAt);
+  path.write(to, metadata.path);
 }
 
 function partsOf({ metadata, received, seen }: CallMessage, acks: number): number {
