@@ -192,7 +192,10 @@ describe("deployed auth", { concurrency: 2 }, () => {
   test("the stored sample of a release with auth, which admits only the token other, is put in force", async (t) => {
     const project = new Project(t, files);
     const node = await project.start("--accept-deploys");
-    const sample = path.join(import.meta.dirname, "../cli/backups/0.9.0-auth");
+    const sample = path.join(
+      import.meta.dirname,
+      "../node/data-folders/deployed/0.9.0-auth/backup",
+    );
     const { how, stderr } = await commandsOf(project, node).run(["state", "restore", sample]);
     assert.equal(how, 0, stderr);
     assert.deepEqual([await statusFor(node, "ops"), await statusFor(node, "other")], [401, 200]);

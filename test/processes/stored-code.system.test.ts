@@ -1,4 +1,4 @@
-/** Code that 0.8.0 has stored still loads, although it names options that no longer exist. */
+/** Code that earlier releases have stored still loads, even if it names options that no longer exist. */
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import path from "node:path";
@@ -6,32 +6,45 @@ import { describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import { flags, secret, sourceOf, startFile } from "../node/data-folders/deployed/source.ts";
+import {
+  authAdmitting,
+  flags,
+  secret,
+  sourceOf,
+  startFile,
+} from "../node/data-folders/deployed/source.ts";
 import { Project } from "./project.ts";
 
-const sample = path.join(import.meta.dirname, "../node/data-folders/deployed/0.8.0");
+const samples = path.join(import.meta.dirname, "../node/data-folders/deployed");
+const cases = ["0.8.0", "0.9.0", "0.9.0-auth"].flatMap((sample) =>
+  ["killed", "stopped", "bucket", "backup"].map((form) => ({ sample, form })),
+);
 
-describe("deployed code of 0.8.0", { concurrency: 2 }, () => {
-  for (const form of ["killed", "stopped", "bucket", "backup"]) {
-    test(`runs on its keys, and can be rolled back, from the sample ${form}`, async (t) => {
-      const project = new Project(t, { "functions.mjs": startFile });
+describe("deployed code", { concurrency: 2 }, () => {
+  for (const { sample, form } of cases) {
+    test(`runs on its keys, and can be rolled back, from the sample ${sample}/${form}`, async (t) => {
+      // The stored auth admits only the token "other".
+      const auth = sample.endsWith("-auth") ? authAdmitting("first") : "";
+      const project = new Project(t, { "functions.mjs": startFile + auth });
       project.env = { LATTICEWORK_SECRET: secret };
-      cpSync(path.join(sample, form), project.at(form), { recursive: true });
+      cpSync(path.join(samples, sample, form), project.at(form), { recursive: true });
       const { href } = pathToFileURL(project.at(form));
       // The cluster of the sample had data folders, so a node would wait for them without `--from`.
       const bucket = ["--bucket", href, "--from", href];
       const storage = { bucket, backup: [] }[form] ?? ["--data-dir", form];
       const node = await project.start(...flags, ...storage);
-      const run = async (...words: string[]) => {
-        const { how, stderr } = await project.run([...words, "--node", node.address]);
+      const run = async (words: string[], token = "other") => {
+        const { how, stderr } = await project.run([...words, "--node", node.address], token);
         assert.equal(how, 0, stderr);
       };
       if (form === "backup") {
-        await run("state", "restore", form);
-        await run("resume");
+        await run(["state", "restore", form], "first");
+        await run(["resume"]);
       }
 
-      const get = await project.connect([node]);
+      if (auth !== "")
+        await assert.rejects(project.connect([node], "first"), { code: "unauthenticated" });
+      const get = await project.connect([node], "other");
       const call = (name: string, input?: string) => get("cart", "ann")[name]!(input);
       assert.equal(await call("word"), "two");
       assert.deepEqual(await call("timers"), ["late"]);
@@ -41,7 +54,7 @@ describe("deployed code of 0.8.0", { concurrency: 2 }, () => {
         ((await call("read")) as unknown[]).includes("visa"),
       );
 
-      await run("rollback");
+      await run(["rollback"]);
       assert.equal(await call("word"), "one");
       assert.deepEqual(await call("read"), [{ tea: 2 }, "visa"]);
     });

@@ -1,5 +1,5 @@
 /**
- * The code that the samples from 0.8.0 on hold in two releases. It is text, because it names options
+ * The code that the samples of 0.8.0 hold in two releases. It is text, because it names options
  * that only 0.8.0 knows. Never edit it.
  */
 export function sourceOf(word: string): string {
@@ -36,6 +36,19 @@ export const stock = lenient({
 });
 `;
 }
+
+/** The same code without those options, which the later samples hold. */
+export function currentSourceOf(word: string): string {
+  return sourceOf(word)
+    .replaceAll(/.*(watchReads|strictAcks).*\n/g, "")
+    .replace("lenient", "defineFunction");
+}
+
+/** The source of an `auth` that admits only one token, as an operator. */
+export const authAdmitting = (token: string): string => `
+const grants = [{ may: ["call", "query", "observe", "operate", "deploy"] }];
+export const auth = ({ token }) => (token === "${token}" ? { id: "ops", grants } : null);
+`;
 
 /** The file with which nodes start, before they find the deployed code. */
 export const startFile = `

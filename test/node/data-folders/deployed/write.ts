@@ -1,6 +1,6 @@
 /**
  * Writes deployed code and its keys as a backup, an export, a bucket, and data folders after a kill and
- * after a stop: `node --import tsx test/node/data-folders/deployed/write.ts 0.9.0`.
+ * after a stop: `node --import tsx test/node/data-folders/deployed/write.ts 0.10.0`. With `0.10.0-auth`, the code exports `auth`.
  */
 import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, rmSync } from "node:fs";
@@ -8,9 +8,9 @@ import path from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { until } from "../../../../scripts/cluster/until.ts";
-import { httpOf, Project } from "../../../processes/project.ts";
+import { Project } from "../../../processes/project.ts";
 import { pickPorts } from "../../../support/pick-ports.ts";
-import { flags, secret, sourceOf, startFile } from "./source.ts";
+import { authAdmitting, currentSourceOf, flags, secret, startFile } from "./source.ts";
 
 const folder = path.join(import.meta.dirname, process.argv[2]!);
 assert.ok(!existsSync(folder), `${folder} exists: name the next release`);
@@ -18,10 +18,11 @@ mkdirSync(folder);
 const inside = (name: string): string => path.join(folder, name);
 
 await test("the sample is written", async (t) => {
+  const auth = folder.endsWith("-auth") ? authAdmitting("other") : "";
   const files = {
-    "functions.mjs": startFile,
-    "one.ts": sourceOf("one"),
-    "two.ts": sourceOf("two"),
+    "functions.mjs": startFile + auth,
+    "one.ts": currentSourceOf("one") + auth,
+    "two.ts": currentSourceOf("two") + auth,
   };
   const project = new Project(t, files);
   project.env = { LATTICEWORK_SECRET: secret };
@@ -34,7 +35,7 @@ await test("the sample is written", async (t) => {
     ...["--advertise", "ws://127.0.0.1:1"],
   );
   const run = async (...words: string[]): Promise<string> => {
-    const { how, stdout, stderr } = await project.run([...words, "--node", address]);
+    const { how, stdout, stderr } = await project.run([...words, "--node", address], "other");
     assert.equal(how, 0, stderr);
     return stdout;
   };
@@ -45,8 +46,7 @@ await test("the sample is written", async (t) => {
   await until("both sends have arrived", 30_000, async () =>
     (await run("call", "stock/tea", "taken")).startsWith("2"),
   );
-  const durable = { method: "POST", headers: { "lattice-acks": "durable" } };
-  assert.ok((await fetch(httpOf({ address }, "fn/cart/ann/checkOut"), durable)).ok);
+  await run("call", "cart/ann", "checkOut");
   const filter = (file: string): boolean => path.basename(file) !== "lock";
   const copyFolder = (name: string) =>
     cpSync(project.at("data"), inside(name), { recursive: true, filter });
