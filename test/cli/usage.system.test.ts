@@ -1,4 +1,4 @@
-/** `latticework usage` on files. `usage/events.ndjson` is the sample of their format: never edit it. */
+/** `latticework usage` on files. Those in `usage/` are the samples of their format: never edit them. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -60,6 +60,14 @@ test("a month is chosen by its name, as a table or as CSV", async () => {
   );
   const november = await usage(sample, "--to", "2026-12-01", "--by", "function");
   assert.match(november.stdout, /\n {2}cart +2,000,000 +3 +1,800 +500 +2,000 +730,000\n$/);
+});
+
+test("the events that 0.9.0 has written are added up", async () => {
+  const { stdout } = await usage(path.join(sample, "../0.9.0.ndjson"), "--csv");
+  assert.deepEqual(stdout.split("\r\n").slice(1, -1), [
+    '"cart","",0,0,0,0,0,0.022483',
+    '"cart","ann",3,1,15.6510,3,0,0',
+  ]);
 });
 
 test("half a line costs only itself, and is reported", async () => {

@@ -4,7 +4,8 @@
  *
  * - `format-1`, of version 0.2.0, has three calls, an edit of a saved document and a new document, and also the
  *   data folder of its node.
- * - `0.5.0`, of the same node, has a call and an edit by each of two users, and a call that Ann made after a reload.
+ * - `0.5.0` and `0.9.0`, of the same node, have a call and an edit by each of two users, and a call that Ann made after
+ *   a reload.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -67,23 +68,25 @@ for (const user of [undefined, "ann"]) {
   );
 }
 
-test(
-  "the calls and edits of two users arrive, each when its user connects",
-  chromium,
-  async (t) => {
-    const { node, load } = await stage(t, "0.5.0", byToken);
-    const log = node.get("log", "a");
-    const arrive = async (user: string, callCount: number): Promise<void> => {
-      const tab = await load(user);
-      await until(`the work of ${user} has arrived`, patienceMs, async () => {
-        const settledCount = await tab.evaluate(({ settled }) => settled.length);
-        return settledCount === callCount && (await log.body()).includes(user);
-      });
-    };
-    await arrive("ann", 2);
-    assert.equal(await log.entries(), "online,ann's as ann,reloaded as ann");
-    assert.doesNotMatch(await log.body(), /bob/);
-    await arrive("bob", 1);
-    assert.equal(await log.entries(), "online,ann's as ann,reloaded as ann,bob's as bob");
-  },
-);
+for (const sample of ["0.5.0", "0.9.0"]) {
+  test(
+    `the calls and edits of two users arrive from ${sample}, each when its user connects`,
+    chromium,
+    async (t) => {
+      const { node, load } = await stage(t, sample, byToken);
+      const log = node.get("log", "a");
+      const arrive = async (user: string, callCount: number): Promise<void> => {
+        const tab = await load(user);
+        await until(`the work of ${user} has arrived`, patienceMs, async () => {
+          const settledCount = await tab.evaluate(({ settled }) => settled.length);
+          return settledCount === callCount && (await log.body()).includes(user);
+        });
+      };
+      await arrive("ann", 2);
+      assert.equal(await log.entries(), "online,ann's as ann,reloaded as ann");
+      assert.doesNotMatch(await log.body(), /bob/);
+      await arrive("bob", 1);
+      assert.equal(await log.entries(), "online,ann's as ann,reloaded as ann,bob's as bob");
+    },
+  );
+}
