@@ -1,4 +1,4 @@
-/** A calendar timer in each stored form of cluster format 13. */
+/** A calendar timer in each stored form. */
 import assert from "node:assert/strict";
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,19 +9,20 @@ import { startNode } from "latticework/node";
 import { calendar, functions, nodeOptions } from "../node/data-folders/calendars/functions.ts";
 import { runCli } from "./cli-process.ts";
 
-const sample = path.join(import.meta.dirname, "../node/data-folders/calendars/0.8.0");
+const samples = path.join(import.meta.dirname, "../node/data-folders/calendars");
+const cases = ["0.8.0", "0.9.0"].flatMap((release) => [
+  { release, form: "data-folder" },
+  { release, form: "bucket" },
+  { release, form: "backup", verb: "restore" },
+  { release, form: "exported.ndjson", verb: "import" },
+]);
 
-for (const [form, verb] of [
-  ["data-folder"],
-  ["bucket"],
-  ["backup", "restore"],
-  ["exported.ndjson", "import"],
-] as const) {
-  test(`a calendar timer goes on from the ${form} of 0.8.0`, async (t) => {
+for (const { release, form, verb } of cases) {
+  test(`a calendar timer goes on from the ${form} of ${release}`, async (t) => {
     const folder = await mkdtemp(path.join(tmpdir(), "calendars-"));
     t.after(() => rm(folder, { recursive: true }));
     const copy = path.join(folder, form);
-    await cp(path.join(sample, form), copy, { recursive: true });
+    await cp(path.join(samples, release, form), copy, { recursive: true });
     await using node = await startNode({
       ...nodeOptions,
       functions,

@@ -195,14 +195,18 @@ test("a failed timer whose retry 0.9.0 has stored as refused gets a new id in it
   assert.notEqual(ids[key], oldIds[key]);
 });
 
-test("the tasks that 0.7.0 has left pending, running and ending finish once", async (t) => {
-  const attempts: string[] = [];
-  const functions = staged.functionsOf(main, (key, attempt) => attempts.push(`${key} ${attempt}`));
-  const node = await start(t, "task-stages/0.7.0", functions);
-  for (const stage of staged.stages) {
-    const job = node.get("job", stage);
-    await until(`${stage} is gone`, patienceMs, async () => (await job.status()) === undefined);
-    assert.equal(await job.added(), 1, stage);
-  }
-  assert.deepEqual(attempts.sort(), ["pending 1", "running 2"]);
-});
+for (const version of ["0.7.0", "0.9.0"]) {
+  test(`the tasks that ${version} has left in each stage finish once`, async (t) => {
+    const attempts: string[] = [];
+    const functions = staged.functionsOf(main, (key, attempt) =>
+      attempts.push(`${key} ${attempt}`),
+    );
+    const node = await start(t, `task-stages/${version}`, functions);
+    for (const stage of staged.stagesOf(version)) {
+      const job = node.get("job", stage);
+      await until(`${stage} is gone`, patienceMs, async () => (await job.status()) === undefined);
+      assert.equal(await job.added(), 1, stage);
+    }
+    assert.deepEqual(attempts.sort(), ["pending 1", "running 2"]);
+  });
+}

@@ -1,6 +1,6 @@
 /**
  * Writes a sample backup, with an export of the same keys:
- * `node --import tsx test/cli/backups/write.ts 0.9.0`.
+ * `node --import tsx test/cli/backups/write.ts 0.10.0`.
  */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";

@@ -26,6 +26,7 @@ const samples = [
   "../backups/0.6.0-one-partition/exported.ndjson",
   "../backups/0.7.0/exported.ndjson",
   "../backups/0.8.0/exported.ndjson",
+  "../backups/0.9.0/exported.ndjson",
   "0.2.0.ndjson",
   "versions.ndjson",
 ];
@@ -69,7 +70,7 @@ for (const sample of [
   "0.6.0-one-partition",
   "0.7.0",
   "0.8.0",
-  "before-0.9.0",
+  "0.9.0",
 ]) {
   test(`the backup ${sample} is restored with its table, unique values and versions`, async () => {
     await using node = await startNode({
@@ -90,7 +91,7 @@ for (const sample of [
   });
 }
 
-for (const sample of ["0.5.0-intents", "0.6.0-intents", "0.8.0-intents"]) {
+for (const sample of ["0.5.0-intents", "0.6.0-intents", "0.8.0-intents", "0.9.0-intents"]) {
   test(`the backup ${sample} is restored, and its open transactions are resolved`, async () => {
     await using node = await startNode({
       functions: ledgers.functionsThat(),

@@ -42,7 +42,7 @@ for (const sample of readdirSync(path.join(import.meta.dirname, "samples"))) {
 }
 
 // These samples' nodes did not stop in order. A copy need not wait until they count as gone.
-for (const release of ["0.5.0", "0.6.0", "0.8.0"]) {
+for (const release of ["0.5.0", "0.6.0", "0.8.0", "0.9.0"]) {
   test(`open transactions are resolved from a bucket of ${release}`, async (t) => {
     const from = await copyOf(t, `${release}-intents`);
     await using node = await startNode({ ...local, functions: ledgers.functionsThat(), from });

@@ -46,6 +46,7 @@ const coldSamples = [
   "cold-keys/0.3.0",
   "cold-keys/format-4",
   "cold-keys/0.8.0",
+  "cold-keys/0.9.0",
 ];
 const partSamples = ["image-parts/format-3", "image-parts/format-4"];
 
@@ -74,7 +75,7 @@ describe("the samples", { concurrency: 8 }, () => {
     });
   }
 
-  for (const format of ["format-4", "0.4.0", "0.8.0"]) {
+  for (const format of ["format-4", "0.4.0", "0.8.0", "0.9.0"]) {
     test(`a sink resends its rejected messages from data folders of ${format}`, async (t) => {
       const taken: unknown[] = [];
       const nodes = await open(t, `sinks/${format}`, sinks.functionsThat({ isOpen: true }, taken));
@@ -139,6 +140,10 @@ describe("the samples", { concurrency: 8 }, () => {
     [
       "0.8.0",
       "enHGecUfgLFos3Cq9kBSGOLJtkcRSX3_oDHHuowRz0fxnQKqK4cO1x8XaPw8rGSaKLgUzMFsoU56WZdsP3G5c_BJGzxs5kz9gZJSj0JaAeQIiyNduZ1XHSEjB19M79C1qkizXujlR46VSegt5FlCJirO2cwus4y58vv9CWu-Tf5kzacmSBUByuKUOTusNeiil",
+    ],
+    [
+      "0.9.0",
+      "ekevSLuIEFSJhk7GoxiyHJY3tMNESIZllSjxHfildCcMpazJIEWtC5qsOq-8SOkP9yWkJP42nmlifrEbIpaPyPaT2t9duoXNpfRwSnc-0E-DTvW3lLoZ6i-R8Z6zFhy2HOdPE2fTQJpYvyhDpadPgLJMZNleSVXTbj5c1x3z8m4sstVTqcj1haRP7gHxcQgdS",
     ],
   ] as const) {
     test(`an encrypted cursor still works in data folders of ${format}`, async (t) => {
@@ -227,7 +232,7 @@ describe("the samples", { concurrency: 8 }, () => {
     });
   }
 
-  for (const format of ["format-3", "0.3.0", "format-4", "0.8.0"]) {
+  for (const format of ["format-3", "0.3.0", "format-4", "0.8.0", "0.9.0"]) {
     test(`a task replays the order, causes and buffers in data folders of ${format}`, async (t) => {
       const functions = outcomes.functionsThat({ isOpen: true });
       const job = outcomes.jobOf(await open(t, `task-outcomes/${format}`, functions));

@@ -1,7 +1,7 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
- * `node --import tsx test/node/data-folders/write.ts 0.9.0`, and the same with `tables/0.9.0` and the
- * other folders in `samples` below. With `0.9.0-stopped`, the nodes stop in order first. Compress large
+ * `node --import tsx test/node/data-folders/write.ts 0.10.0`, and the same with `tables/0.10.0` and the
+ * other folders in `samples` below. With `0.10.0-stopped`, the nodes stop in order first. Compress large
  * files with `gzip` afterwards.
  */
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-/** Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts 0.9.0`. */
+/** Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts 0.10.0`. */
 import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
 import path from "node:path";

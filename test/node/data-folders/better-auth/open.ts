@@ -9,7 +9,7 @@ import { adapterWithPlans, plan } from "./plan.ts";
 import { ann, authOn, type Visit } from "./site.ts";
 
 /** The releases that have a sample. */
-export const sampleNames = ["0.6.0", "0.7.0", "0.8.0"];
+export const sampleNames = ["0.6.0", "0.7.0", "0.8.0", "0.9.0"];
 
 /** Copies a sample. Its session and its verification expire, so the test's clock is set to a minute after it was written. */
 export async function copySample(t: TestContext, name: string) {

@@ -1,6 +1,6 @@
 /**
  * Writes a calendar timer as a data folder, a bucket, a backup and an export:
- * `node --import tsx test/node/data-folders/calendars/write.ts 0.9.0`. A sample that a release wrote is never
+ * `node --import tsx test/node/data-folders/calendars/write.ts 0.10.0`. A sample that a release wrote is never
  * written again.
  */
 import assert from "node:assert/strict";

@@ -6,7 +6,7 @@ export const nodeOptions = { partitions: 4, listen: { port: 0 }, logger: "silent
 
 /** @param isUp whether the handlers work; otherwise they refuse, throw or hang */
 export function functionsOf(main: typeof Main, { defineSource }: typeof Connectors, isUp: boolean) {
-  const { crdt, defineFunction, event, on } = main;
+  const { crdt, defineFunction, event, internal, on } = main;
   const shop = defineFunction({
     state: {},
     events: { sold: event<string>(), said: event<string>() },
@@ -51,10 +51,10 @@ export function functionsOf(main: typeof Main, { defineSource }: typeof Connecto
         ctx.start("checkout", null, { onEnd: "refund" });
         ctx.start("checkout", null);
       },
-      refund(ctx) {
+      refund: internal((ctx) => {
         if (!isUp) throw new Error("a bug");
         ctx.send(account, "refunds").deposit(ctx.state.total.value);
-      },
+      }),
     },
   });
   const till = defineFunction({

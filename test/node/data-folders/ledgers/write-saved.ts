@@ -1,6 +1,6 @@
 /**
  * Writes a sample backup and a sample bucket, each with the two open transactions of `functions.ts`:
- * `node --import tsx test/node/data-folders/ledgers/write-saved.ts 0.9.0`. Samples that a release
+ * `node --import tsx test/node/data-folders/ledgers/write-saved.ts 0.10.0`. Samples that a release
  * wrote are never written again.
  */
 import assert from "node:assert/strict";

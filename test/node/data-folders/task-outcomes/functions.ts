@@ -1,5 +1,5 @@
 /** A waiting task whose records have an order, a cause and buffers. Never edit it, nor its folders. */
-import { crdt, defineFunction, type TaskEnd } from "latticework";
+import { crdt, defineFunction, internal, type TaskEnd } from "latticework";
 import { patienceMs } from "../../../../scripts/cluster/patience.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../../src/node/lattice-node.ts";
@@ -30,7 +30,9 @@ export function functionsThat({ isOpen }: { readonly isOpen: boolean }) {
     handlers: {
       start: (ctx) => ctx.start("work", null, { id: "one", onEnd: "save" }),
       notify: (ctx) => ctx.notify("one", "go"),
-      save: (ctx, { result, status }: TaskEnd<string>) => ctx.state.end.set(result ?? status),
+      save: internal((ctx, { result, status }: TaskEnd<string>) =>
+        ctx.state.end.set(result ?? status),
+      ),
     },
     queries: { step: (ctx) => ctx.tasks()[0]?.step, end: (ctx) => ctx.state.end.value },
   });

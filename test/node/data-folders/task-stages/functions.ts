@@ -3,8 +3,9 @@ import type * as Main from "latticework";
 
 export const nodeOptions = { partitions: 4, listen: { port: 0 }, logger: "silent" } as const;
 
-/** The status of each task in the samples, which is also its key. */
-export const stages = ["running", "ending", "pending"] as const;
+/** The status of each task in a sample, which is also its key. After 0.7.0, only a task with `onEnd` is stored as ending. */
+export const stagesOf = (version: string) =>
+  version === "0.7.0" ? ["running", "ending", "pending"] : ["running", "pending"];
 
 /**
  * @param main the entry point of the version that runs the functions

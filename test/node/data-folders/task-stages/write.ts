@@ -1,7 +1,7 @@
 /**
- * Writes a data folder of a node that was killed with a task at each of the `stages`:
- * `node --import tsx test/node/data-folders/task-stages/write.ts CHECKOUT NAME`, where CHECKOUT is a
- * checkout of a version that removes a task in a commit of its own.
+ * Writes a data folder of a node that was killed with a task at each of its stages:
+ * `node --import tsx test/node/data-folders/task-stages/write.ts CHECKOUT VERSION`, where CHECKOUT is a
+ * checkout of that version.
  */
 import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
@@ -11,7 +11,7 @@ import type * as Main from "latticework";
 import type * as Launch from "../../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
 import type * as Turns from "../../../../src/features/tasks/task-turns.ts";
-import { functionsOf, nodeOptions, stages } from "./functions.ts";
+import { functionsOf, nodeOptions, stagesOf } from "./functions.ts";
 
 const [checkout = ".", name = ""] = process.argv.slice(2);
 const dataDir = path.join(import.meta.dirname, name);
@@ -46,7 +46,7 @@ const node = await launchInspectable(
   { ways: new Map(), partitionCount: nodeOptions.partitions },
 );
 const job = (key: string) => node.get<typeof functions.job>("job", key);
-for (const stage of stages) {
+for (const stage of stagesOf(name)) {
   await job(stage).start();
   await until(`a task is ${stage}`, 30_000, async () => (await job(stage).status()) === stage);
 }

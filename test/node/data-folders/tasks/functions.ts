@@ -1,5 +1,5 @@
 /** What the data folders beside it hold: a task in each state that the journal can have. */
-import { crdt, defineFunction, event, type TaskEnd } from "latticework";
+import { crdt, defineFunction, event, internal, type TaskEnd } from "latticework";
 
 export const ids = ["cancelled", "ended", "notified", "retrying", "running", "sleeping", "waiting"];
 
@@ -34,10 +34,10 @@ export function functionsThat({ isOpen }: { readonly isOpen: boolean }) {
       start: (ctx) => ctx.start("work", "größer", { id: ctx.key, onEnd: "save" }),
       notify: (ctx) => ctx.notify(ctx.key, "go", " go"),
       cancel: (ctx) => ctx.cancelTask(ctx.key),
-      async save(ctx, { status, result }: TaskEnd<string>) {
+      save: internal(async (ctx, { status, result }: TaskEnd<string>) => {
         await stall();
         ctx.state.end.set(result ?? status);
-      },
+      }),
     },
     queries: { end: (ctx) => ctx.state.end.value, tasks: (ctx) => ctx.tasks() },
   });
