@@ -10,7 +10,7 @@ import * as nodes from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { storedFormats } from "../../src/model/version.ts";
 import { program, runCli } from "../cli/cli-process.ts";
-import { buildRelease, lastRelease, releases } from "../support/last-release.ts";
+import { buildRelease, lastFormats, lastRelease, releases } from "../support/last-release.ts";
 import { requires } from "../support/requires.ts";
 
 type Version = typeof main & typeof nodes & { readonly cli: string };
@@ -104,9 +104,11 @@ describe("with earlier releases", requires("history"), () => {
     await restores(today, await start(t, today), "from-last");
   });
 
-  test("earlier releases refuse a backup of today's format", async (t) => {
+  test("earlier releases refuse a backup of today's format, unless that is also theirs", async (t) => {
     assert.equal(await save(today, await start(t, today), "today"), storedFormats.backup);
-    for (const release of [oldest, last]) {
+    const isRaised = storedFormats.backup > lastFormats.backup;
+    if (!isRaised) await restores(last, await start(t, last), "today");
+    for (const release of [oldest, isRaised ? last : await load(releases["0.8.0"])]) {
       const node = await start(t, release);
       await refuses(release, node, ["restore", "today"], /written by a later version/);
       await refuses(

@@ -69,7 +69,7 @@ async function visit(nodes: readonly Node<adapter.AuthFunctions>[]): Promise<voi
   }
 }
 
-for (const release of ["0.6.0", "0.8.0"] as const) {
+for (const release of ["0.6.0", "0.8.0", "0.9.0"] as const) {
   test(
     `today's nodes and web servers work with the functions of ${release}`,
     requires("history"),

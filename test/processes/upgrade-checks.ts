@@ -8,8 +8,12 @@ export const partitionCount = 16;
 export const keys = Array.from({ length: 40 }, (_, at) => `{k${at}}`);
 
 /** Checks which deployed code answers, with enough keys to reach every node. */
-export async function checkEdition(site: Site, edition: string): Promise<void> {
-  await using client = await site.connect("new");
+export async function checkEdition(
+  site: Site,
+  edition: string,
+  version: Version = "new",
+): Promise<void> {
+  await using client = await site.connect(version);
   const answers = await Promise.all(keys.map((key) => client.get("account", key).edition()));
   assert.deepEqual(new Set(answers), new Set([edition]));
 }

@@ -23,7 +23,7 @@ describe("from earlier releases", { ...requires("history"), concurrency: 2 }, ()
     });
   }
 
-  for (const release of ["0.4.0", "0.5.0", "0.6.0", "0.7.0"] as const) {
+  for (const release of ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"] as const) {
     for (const hasDisks of [true, false]) {
       test(`a busy cluster of ${release} goes on from its ${hasDisks ? "data folders" : "bucket"}`, async (t) => {
         const stores = { hasDisks, hasBucket: !hasDisks, hasWallets: release !== "0.4.0" };
@@ -33,6 +33,9 @@ describe("from earlier releases", { ...requires("history"), concurrency: 2 }, ()
         const check = await (await load(t, site, release))();
         await site.restartAll("new");
         await check();
+        if (release !== "0.8.0") return;
+        await Promise.all([0, 1, 2].map((at) => site.stop(at)));
+        assert.match((await site.launch(release, 0).ended).stderr, /written by a later version/);
       });
     }
   }

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, test, type TestContext } from "node:test";
 import type * as http from "latticework/http";
+import { storedFormats } from "../../src/model/version.ts";
+import { lastFormats } from "../support/last-release.ts";
 import { requires } from "../support/requires.ts";
 import type { Functions } from "./functions/upgraded-bank.ts";
 import { checkEdition, keys, load, partitionCount } from "./upgrade-checks.ts";
@@ -24,10 +26,16 @@ describe("from the last release", { ...requires("history"), concurrency: 2 }, ()
     "data folders": { hasDisks: true },
     "a bucket": { hasDisks: false, hasBucket: true },
   })) {
-    test(`a cluster with ${store} stops once, and cannot go back`, async (t) => {
+    const format = options.hasDisks ? "folder" : "bucket";
+    const isRaised = storedFormats[format] > lastFormats[format];
+    test(`a cluster with ${store} stops once, and ${isRaised ? "cannot" : "can"} go back`, async (t) => {
       const { site, check } = await openLoaded(t, options, [0, 1, 2]);
       await site.restartAll("new");
       await check();
+      if (!isRaised) {
+        await site.restartAll("old");
+        return checkEdition(site, "first", "old");
+      }
       await Promise.all([0, 1, 2].map((at) => site.stop(at)));
       assert.match((await site.launch("old", 0).ended).stderr, later);
     });
@@ -81,10 +89,10 @@ describe("from the last release", { ...requires("history"), concurrency: 2 }, ()
       const joined = await site.launch(other, 1).ended;
       assert.notEqual(joined.how, 0);
       assert.match(joined.stderr, /stop all nodes, then start them all/);
-      const advice = other === "old" ? /install latticework \d/ : /upgrade the older side/;
+      const advice = other === "old" ? /install latticework \d/ : /install latticework 0\.9\.0/;
       await assert.rejects(site.connect(other), { code: "incompatible", message: advice });
       if (other === "new")
-        assert.match((await site.run("new", 0, "status")).stderr, /use npx latticework@0\.8\.0/);
+        assert.match((await site.run("new", 0, "status")).stderr, /use npx latticework@0\.9\.0/);
       else assert.match((await site.run("new", 0, "doctor")).stdout, /another protocol.*: n1 at/);
       const { httpClient } = await site.entry<typeof http>(other, "http");
       const total = httpClient<Functions>({ nodes: [site.url(0)] }).get("total", "kept");

@@ -18,9 +18,12 @@ export const releases = {
   "0.6.0": "738a4dfa",
   "0.7.0": "a6c5568e",
   "0.8.0": "0b4c6fa7",
+  "0.9.0": "4b2d4b87",
 } as const;
 /** The commit of the release before this version. */
-export const lastRelease = releases["0.8.0"];
+export const lastRelease = releases["0.9.0"];
+/** The formats that the last release writes. It refuses later ones. */
+export const lastFormats = { folder: 7, bucket: 5, backup: 14 };
 
 const compiler = path.join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
 
