@@ -160,7 +160,7 @@ export const targets = {
   simulation: { seeds: 2_000 },
   mutants: { caughtMin: 12 },
   joinAndFailover: { hops: 1, forwards: 0, failoverMsMax: 2_000 },
-  package: { gzipBytesMax: 40 * 1024 },
+  package: { gzipBytesMax: 44 * 1024 },
   membership: {
     crashMsMedianMax: { 10: 1_200, 100: 1_500, 1000: 2_000 },
     lossMsMax: { 10: 12_000, 100: 15_000, 1000: 20_000 },

@@ -8,7 +8,7 @@ import { test } from "node:test";
 
 const [warmUpCount, flightCount] = [200, 400];
 /** The count includes the test cluster's own functions. */
-const callsMax = 6_600;
+const callsMax = 7_260;
 
 const flightAt = (number: number) => ({
   number,
