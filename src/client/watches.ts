@@ -172,9 +172,10 @@ export class Watches {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
     // A node may also watch internal queries, which the catalogue leaves out.
-    const isChecked =
-      query === broadcastsOperation || (links.isOfNode && typeof query === "string");
-    if (query !== undefined && !isChecked) checkQuery(entry, query);
+    const mayBeInternal =
+      links.isOfNode && typeof query === "string" && !entry.handlers.includes(query);
+    if (query !== undefined && query !== broadcastsOperation && !mayBeInternal)
+      checkQuery(entry, query);
     return {
       functionName,
       key,

@@ -4,7 +4,7 @@
  */
 
 /**
- * These can all be used up at once, and add up to 65 %. The rest is for the names of keys, search
+ * These can all be used up at once, and add up to 64 %. The rest is for the names of keys, search
  * indexes, running calls, moving partitions and garbage.
  */
 export const memoryShares = {
@@ -15,7 +15,7 @@ export const memoryShares = {
   /** The keys of changed rows that the bucket does not hold yet. */
   rowLogs: 0.05,
   /** Open requests to routes, with their streams and sockets. They get more while memory is ample. */
-  requests: 0.05,
+  requests: 0.04,
 } as const;
 
 /** These count towards `memoryShares.keys`: as they grow, other keys are packed or evicted. */

@@ -69,7 +69,7 @@ export const permissions: readonly Permission[] = [
 export const webhookPrefix = "webhook:";
 
 /** Stands for a request's sender whom `auth` has refused. Neither a user nor a webhook can have this id. */
-export const refusedUser = webhookPrefix;
+export const refusedUser = `${webhookPrefix}(refused)`;
 
 /** The way out for a principal without grants. */
 export const grantsAdvice =

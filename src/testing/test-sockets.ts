@@ -17,7 +17,10 @@ const realPaceMs = 1_000;
 /** A test's listeners are not guarded: what they throw fails the test. */
 export const ownedByTest: SocketOwner = {
   run: (listener) => listener(),
-  failed: (error) => void Promise.reject(error),
+  failed: (error) =>
+    queueMicrotask(() => {
+      throw error;
+    }),
   mayBuffer: () => true,
   closed: noop,
 };

@@ -125,6 +125,13 @@ test("each node has a port, an id and a folder of its own, and the machine as it
     assert.throws(() => new ScalePlan({ ...flags, ...each }, 8), UsageError);
 });
 
+test("each node has a port for its routes, unless those ports overlap with the nodes' own", () => {
+  const planOf = (routesPort: string) => new ScalePlan({ ...flags, routesPort }, 8);
+  assert.equal(planOf("7408").flagsOf(3, []).routesPort, "7410");
+  for (const port of ["7393", "7407", "0", "65530", "x"])
+    assert.throws(() => planOf(port), UsageError);
+});
+
 test("only the first node may create a cluster, and other machines count as the operator has listed them", () => {
   const [first, second, other] = ["ws://127.0.0.1:7400", "ws://127.0.0.1:7401", "ws://other:7400"];
   const listsOf = (join: string[]) => {

@@ -47,7 +47,7 @@ test("status, functions and usage are what the node itself says", async () => {
   await first.get("cart", "ann").add();
   const { members, cluster, version, protocol } = await read<NodeStatus>("status");
   assert.deepEqual([members.length, cluster], [2, "default"]);
-  assert.deepEqual([version, protocol], [ownPackage().version, 16]);
+  assert.deepEqual([version, protocol], [ownPackage().version, 17]);
   assert.deepEqual(await read("functions"), [
     {
       name: "cart",

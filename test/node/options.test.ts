@@ -72,6 +72,7 @@ test("what is not said has its default", () => {
     nodeId: undefined,
     host: "127.0.0.1",
     port: 7400,
+    routesPort: undefined,
     advertise: undefined,
     join: [],
     secrets: [],

@@ -7,7 +7,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import type { NodeStatus } from "../../src/entry/node.ts";
 import { slowTest } from "../support/is-thorough.ts";
-import { pickPorts } from "../support/pick-ports.ts";
+import { pickTwoPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
 import { httpOf, Project, type ProjectNode } from "./project.ts";
 
@@ -26,15 +26,6 @@ const functions = `
     },
   });`;
 
-/** The first of two that follow each other. */
-async function pickTwoPorts(): Promise<string> {
-  for (;;) {
-    const ports = await pickPorts(4);
-    const first = ports.find((port) => ports.includes(port + 1));
-    if (first !== undefined) return String(first);
-  }
-}
-
 async function stop({ process: parent }: ProjectNode): Promise<void> {
   parent.signal("SIGTERM");
   assert.equal((await parent.ended).how, 0, parent.output);
@@ -47,7 +38,7 @@ slowTest(
     const project = new Project(t, { "functions.mjs": functions });
     const flags = [
       "--port",
-      await pickTwoPorts(),
+      String(await pickTwoPorts()),
       "--data-dir",
       "data",
       "--scale-down-after",
@@ -87,7 +78,7 @@ slowTest(
 
 test("a node that dies is started again, and so are all that have a data folder", async (t) => {
   const project = new Project(t, { "functions.mjs": functions });
-  const flags = ["--port", await pickTwoPorts(), "--data-dir", "data"];
+  const flags = ["--port", String(await pickTwoPorts()), "--data-dir", "data"];
   const first = await project.start(...flags, "--scale", "2");
   const get = await project.connect([first]);
   assert.equal(await get("worker", "a", { acks: "durable" })["work"]!(0), 1);
@@ -111,7 +102,7 @@ test("nodes that cannot start end the command with their reason", async (t) => {
     "--scale",
     "2",
     "--port",
-    await pickTwoPorts(),
+    String(await pickTwoPorts()),
   ]);
   assert.deepEqual([stderr.includes("exports no functions"), how], [true, 2]);
 });
@@ -119,7 +110,12 @@ test("nodes that cannot start end the command with their reason", async (t) => {
 test("nodes with auth link without a secret, which a bucket then does not demand", async (t) => {
   const auth = `export const auth = () => ({ id: "ann", grants: [{ may: "call" }] });`;
   const project = new Project(t, { "functions.mjs": `${functions}\n${auth}` });
-  const flags = ["--port", await pickTwoPorts(), "--bucket", `file://${project.at("bucket")}`];
+  const flags = [
+    "--port",
+    String(await pickTwoPorts()),
+    "--bucket",
+    `file://${project.at("bucket")}`,
+  ];
   for (const count of [1, 2]) {
     const node = await project.start(...flags, "--scale", "2");
     const get = await project.connect([node]);

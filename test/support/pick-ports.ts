@@ -18,6 +18,15 @@ export async function pickPorts(count: number): Promise<number[]> {
   return ports;
 }
 
+/** Returns the first of two ports that follow each other. */
+export async function pickTwoPorts(): Promise<number> {
+  for (;;) {
+    const ports = await pickPorts(4);
+    const first = ports.find((port) => ports.includes(port + 1));
+    if (first !== undefined) return first;
+  }
+}
+
 /**
  * Holds the UDP port of the same number until this process ends, so that no other test picks the
  * port while its node is not running.

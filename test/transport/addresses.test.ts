@@ -47,7 +47,10 @@ test("a node that others cannot dial where it says is refused with what to do", 
     weight: 1,
     settings: { partitionCount: 1, replicas: 1, placementVersion: 1 },
   });
-  const refused = refuseAddress(node("ws://127.0.0.1:7400"), hostAndPort({ remoteAddress: "::ffff:10.0.0.7", remotePort: 50_000 }));
+  const refused = refuseAddress(
+    node("ws://127.0.0.1:7400"),
+    hostAndPort({ remoteAddress: "::ffff:10.0.0.7", remotePort: 50_000 }),
+  );
   assert.equal(refused?.code, "settings_mismatch");
   assert.match(refused.message, /others cannot dial ws:.*such as 10\.0\.0\.7.*--advertise/);
   assert.equal(refuseAddress(node("ws://127.0.0.1:7400"), "127.0.0.1:50000"), undefined);

@@ -104,9 +104,9 @@ export class ApplicationRoutes {
     if (run.hasEnded) return;
     // A deploy may have removed the routes while the request waited.
     if (registry.routesName === undefined) {
- turnAway(life);
- return;
-}
+      turnAway(life);
+      return;
+    }
     const route = routesOf(registry.find(registry.routesName).definition)!;
     if (exchange.canUpgrade && !this.#maySendCookies(request)) request.headers.delete("cookie");
     const ctx = routeContextOf(node, life, this.#origins);

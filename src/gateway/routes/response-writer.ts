@@ -10,7 +10,7 @@ import { joined } from "../../transport/http-body.ts";
 import { withoutTransferHeaders } from "../responses.ts";
 
 /** The head of a body that is still silent leaves after this time, because its client may be waiting for it. */
-export const headWaitMs = 250;
+const headWaitMs = 250;
 /** A body of several chunks that are all ready counts as whole up to this size. */
 const gatheredBytesMax = 64 * 1024;
 /** The Fetch API lets control characters into a header, but HTTP does not (RFC 9110, 5.5). */

@@ -153,3 +153,14 @@ test("a stored day record is recognized", () => {
     [dayName("=job-17")],
   );
 });
+
+/** A key after a route has made such a call for the user "ann". Never rewrite this sample. */
+test("the stored user of an idempotency key is recognized", () => {
+  const image = Buffer.from(
+    "BQCA+IXK6f+iAwH47qTbtJjYAQEAAQdjL2NvdW50AQEBAAABAAIICj1qb2ItMTcAAAAAjsO0prA0mbayudzl8A4AAQGA+IXK6f+iAwgKPWpvYi0xNwABQAAAjsO0prA0mbayudzl8A4ABKNhbm6A+IXK6f+iAwAAAAAAAA==",
+    "base64",
+  );
+  const [, note] = Entity.decode("till/t", image).dedupe.dayRecords;
+  const outcome = okOutcome(Uint8Array.from(Buffer.from("\xa3ann", "latin1")));
+  assert.deepEqual([note!.caller, note!.path, note!.outcome], [dayName("=job-17"), "@", outcome]);
+});

@@ -160,7 +160,8 @@ test("what cannot be watched is refused with the reason", async () => {
     };
     assert.match(await refusal("vote"), /^invalid_argument: poll: vote is a handler; only queries/);
     assert.match(await refusal("taly"), /^not_found: .*did you mean 'tally'/);
-    assert.match(await refusal("ballots"), /^not_found: .*for clients/);
+    if (source === cluster.client)
+      assert.match(await refusal("ballots"), /^not_found: .*for clients/);
     assert.match(await refusal(() => 1), /^invalid_argument: .*takes a query's name/);
     assert.match(await refusal("count", new Map()), /^invalid_argument: /);
     assert.match(await refusal("count", "x".repeat(1_100_000)), /^too_large: /);

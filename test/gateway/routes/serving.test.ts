@@ -2,68 +2,28 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, request as httpRequest, type IncomingMessage } from "node:http";
+import { networkInterfaces } from "node:os";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
-import { patienceMs } from "../../scripts/cluster/patience.ts";
-import { until } from "../../scripts/cluster/until.ts";
+import { patienceMs } from "../../../scripts/cluster/patience.ts";
+import { until } from "../../../scripts/cluster/until.ts";
 import {
-  crdt,
-  defineFunction,
   defineRoutes,
-  defineWebhook,
-  internal,
   LatticeError,
   type RouteContext,
   type RouteHandler,
-} from "../../src/entry/main.ts";
-import { startNode, type Logger, type NodeOptions } from "../../src/entry/node.ts";
-import { userNamed } from "../support/user.ts";
-import { listen } from "./support/listen.ts";
+} from "../../../src/entry/main.ts";
+import { startNode } from "../../../src/entry/node.ts";
+import { userNamed } from "../../support/user.ts";
+import { listen } from "../support/listen.ts";
+import { counter, foreign, serve, type Site } from "./serve.ts";
 
-const counter = defineFunction({
-  state: { count: crdt.counter() },
-  handlers: {
-    add: internal((ctx) => (ctx.state.count.add(1), ctx.state.count.value)),
-    traceId: internal((ctx) => ctx.trace.traceId),
-  },
-  queries: { count: (ctx) => ctx.state.count.value },
-});
-const hook = defineWebhook({ verify: () => true, calls: [], handle: () => new Response("hook") });
-const foreign = { origin: "https://elsewhere.example" };
-
-async function serve(
-  handler: RouteHandler,
-  {
-    deadlineMs,
-    ...options
-  }: Pick<NodeOptions<never>, "auth" | "allowedOrigins"> & { deadlineMs?: number } = {},
-) {
-  const errors: string[] = [];
-  const quiet = (): void => undefined;
-  const error = (message: string, fields?: object) =>
-    void errors.push(`${message} ${JSON.stringify(fields)}`);
-  const logger: Logger = {
-    level: "warn",
-    debug: quiet,
-    info: quiet,
-    warn: error,
-    error,
-    child: () => logger,
-  };
-  const node = await startNode({
-    functions: { counter, hook, api: defineRoutes(handler, { deadlineMs }) },
-    listen: { port: 0 },
-    partitions: 4,
-    logger,
-    ...options,
-  });
-  const url = node.address.replace("ws", "http");
-  const ask = (path: string, init?: RequestInit) => fetch(url + path, init);
-  const text = async (path: string, init?: RequestInit) => (await ask(path, init)).text();
-  return { node, url, ask, text, errors, [Symbol.asyncDispose]: () => node.leave() };
-}
+const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
+  all!.some(({ address }) => address === "::1"),
+);
 
 test("Hono answers every request that is not the node's own, and calls internal handlers", async () => {
   const app = new Hono<{ Bindings: RouteContext }>();
@@ -88,7 +48,7 @@ test("Hono answers every request that is not the node's own, and calls internal 
     "/x/fn/counter/a/count",
   ]) {
     assert.equal(await site.text(path, { method: "PATCH" }), `mine PATCH ${path}`);
-    const passed = await site.node.fetch(new Request(`http://localhost${path}`));
+    const passed = await site.pass(new Request(`http://localhost${path}`));
     assert.equal(await passed.text(), `mine GET ${path}`);
   }
   assert.doesNotMatch(await site.text("/openapi.json"), /"api"/);
@@ -97,9 +57,10 @@ test("Hono answers every request that is not the node's own, and calls internal 
 });
 
 test("attach serves no routes", async () => {
-  await using site = await serve(() => new Response("mine"));
+  const api = defineRoutes(() => new Response("mine"));
+  await using node = await startNode({ functions: { api }, listen: { port: 0 }, logger: "silent" });
   const server = createServer((_, response) => response.end("host"));
-  site.node.attach(server);
+  node.attach(server);
   using host = await listen(server);
   assert.equal((await fetch(`${host.url}/lattice/x`)).status, 404);
   assert.equal(await (await fetch(`${host.url}/x`)).text(), "host");
@@ -184,7 +145,7 @@ test("bodies stream in both directions, also after the deadline", async () => {
   sent.write("one");
   const [response] = (await once(sent, "response")) as [IncomingMessage];
   assert.equal(String(await once(response, "data")), "one");
-  await new Promise((resolve) => setTimeout(resolve, 300));
+  await sleep(300);
   sent.end("two");
   assert.equal(String(await once(response, "data")), "two");
 });
@@ -214,17 +175,82 @@ test("a stream that is silent sends its headers, and the watches of a HEAD end w
     return new Response(new ReadableStream());
   });
   await site.ask("/", { method: "HEAD" });
-  await site.node.fetch(new Request(site.url, { method: "HEAD" }));
+  await site.pass(new Request(site.url, { method: "HEAD" }));
   await (await site.ask("/")).body!.cancel();
   await until("the watches have ended", patienceMs, () => ends.length === 3);
 });
 
-test("a body that throws is logged, and fails its reader", async () => {
-  const pull = () => Promise.reject(new Error("broken body"));
-  await using site = await serve(() => new Response(new ReadableStream({ pull })));
-  await assert.rejects(site.text("/"));
-  await assert.rejects((await site.node.fetch(new Request(site.url))).text());
-  assert.equal(site.errors.filter((line) => line.includes("broken body")).length, 2);
+test("a body that throws is logged, and gives a 500 or fails its reader", async () => {
+  await using site = await serve(({ url }) => {
+    async function* chunks() {
+      if (url.endsWith("/late")) yield await sleep(1, "begun");
+      if (url.endsWith("/late")) await sleep(1);
+      throw new Error("broken body");
+    }
+    return new Response(ReadableStream.from(chunks()) as ReadableStream<never>);
+  });
+  for (const ask of [site.ask, (path: string) => site.pass(new Request(site.url + path))]) {
+    assert.equal((await ask("/")).status, 500);
+    await assert.rejects(ask("/late").then((response) => response.text()));
+  }
+  assert.equal(site.errors.filter((line) => line.includes("broken body")).length, 4);
+});
+
+test("a whole body leaves with its length, and no body differs from its announced length", async () => {
+  await using site = await serve(({ headers }) => {
+    const announced = headers.get("announce");
+    const chunks = ReadableStream.from([Buffer.from("fo"), Buffer.from("ur")]);
+    return new Response(chunks, { headers: announced ? { "content-length": announced } : {} });
+  });
+  const { headers } = await site.ask("/");
+  assert.deepEqual([headers.get("content-length"), headers.get("x-accel-buffering")], ["4", null]);
+  const statuses = [];
+  for (const announce of ["4", "3", "5", "-1"])
+    statuses.push((await site.ask("/", { headers: { announce } })).status);
+  assert.deepEqual(statuses, [200, 500, 500, 500]);
+  assert.match(site.errors[0]!, /Content-Length is 3, but its body has at least 4 bytes/);
+});
+
+test("no retry is invited once a handler may have run", async () => {
+  await using site = await serve(async ({ method }, ctx) => {
+    await ctx.get(counter, "a")[method === "GET" ? "count" : "add"]();
+    throw new LatticeError("unavailable", "an outage");
+  });
+  assert.equal((await site.ask("/")).status, 503);
+  const { status, headers } = await site.ask("/", { method: "POST" });
+  assert.deepEqual([status, headers.get("retry-after")], [500, null]);
+});
+
+test("a stream tells nginx not to hold it back", async () => {
+  await using site = await serve(() => new Response(new ReadableStream()));
+  assert.equal((await site.ask("/")).headers.get("x-accel-buffering"), "no");
+});
+
+test("a node that is short of memory refuses further event streams, but answers other requests", async (t) => {
+  const headers = { "content-type": "text/event-stream" };
+  const start = (source: ReadableStreamDefaultController) => source.enqueue("open");
+  const route: RouteHandler = ({ url }) =>
+    url.endsWith("/events")
+      ? new Response(new ReadableStream({ start }), { headers })
+      : new Response("page");
+  await using site = await serve(route, { heapBytesMax: 2 ** 24 });
+  const open = () => site.pass(new Request(`${site.url}/events`));
+  const scarce = t.mock.getter(site.node.parts.memory, "isScarce", () => true);
+  const streams = [];
+  do streams.push(await open());
+  while (streams.at(-1)!.ok && streams.length < 1_000);
+  assert.deepEqual([streams[0]!.status, streams.at(-1)!.status], [200, 503]);
+  assert.equal(await site.text("/"), "page");
+  await streams[0]!.body!.cancel();
+  assert.deepEqual([(await open()).status, (await open()).status], [200, 503]);
+  scarce.mock.restore();
+  assert.equal((await open()).status, 200);
+});
+
+test("remoteAddress has brackets on IPv6", { skip: !hasIpv6 }, async () => {
+  const route: RouteHandler = (_, ctx) => new Response(ctx.remoteAddress);
+  await using site = await serve(route, { listen: { host: "::1", port: 0 } });
+  assert.match(await site.text("/"), /^\[::1\]:\d+$/);
 });
 
 test("a node that leaves lets a route finish, and refuses new requests meanwhile", async () => {
@@ -272,8 +298,8 @@ function following(seen: string[]): RouteHandler {
 }
 
 for (const way of ["the port", "node.fetch"]) {
-  const open = async (site: Awaited<ReturnType<typeof serve>>) => {
-    const asked = way === "the port" ? site.ask("/") : site.node.fetch(new Request(site.url));
+  const open = async (site: Site) => {
+    const asked = way === "the port" ? site.ask("/") : site.pass(new Request(site.url));
     const reader = (await asked).body!.pipeThrough(new TextDecoderStream()).getReader();
     assert.equal((await reader.read()).value, "0");
     return reader;
@@ -283,7 +309,7 @@ for (const way of ["the port", "node.fetch"]) {
     const seen: string[] = [];
     await using site = await serve(following(seen));
     const reader = await open(site);
-    await site.node.get("counter", "a").add();
+    await site.node.get("counter", "a")["add"]!(undefined as never);
     assert.equal((await reader.read()).value, "1");
     await reader.cancel();
     await until("the watch has ended", patienceMs, () => seen.length === 2);

@@ -1,5 +1,6 @@
 /** What the `ctx` of a route and that of `auth` may do, in a test cluster. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
 import {
   crdt,
@@ -7,15 +8,20 @@ import {
   defineRoutes,
   event,
   internal,
+  LatticeError,
   pipe,
-  type LatticeError,
   type RouteContext,
-} from "../../src/entry/main.ts";
-import type { Authenticate, Principal } from "../../src/entry/node.ts";
-import { createTestCluster } from "../../src/entry/testing.ts";
-import { collect } from "../support/collect.ts";
-import { userNamed } from "../support/user.ts";
+} from "../../../src/entry/main.ts";
+import type { Authenticate, Principal } from "../../../src/entry/node.ts";
+import { createTestCluster } from "../../../src/entry/testing.ts";
+import { collect } from "../../support/collect.ts";
+import { userNamed } from "../../support/user.ts";
 
+const stock = defineFunction({
+  state: { count: crdt.counter() },
+  handlers: { take: (ctx) => ctx.fail("failed_precondition", "sold_out", { left: 0 }) },
+  queries: { check: (ctx) => ctx.fail("failed_precondition", "sold_out", { left: 0 }) },
+});
 const note = defineFunction({
   state: { text: crdt.register("") },
   index: { length: (state) => state.text.value.length },
@@ -27,10 +33,14 @@ const note = defineFunction({
       return text;
     },
     erase: internal((ctx) => ctx.delete()),
+    issue: (ctx) => (ctx.state.text.set(`${ctx.state.text.value}x`), ctx.state.text.value),
+    now: (ctx) => ctx.now(),
+    relay: (ctx) => ctx.get(stock, ctx.key).take(),
   },
   queries: {
     read: (ctx) => `${ctx.state.text.value} for ${ctx.caller.principal}`,
     text: internal((ctx) => ctx.state.text.value),
+    relayed: (ctx) => ctx.get(stock, ctx.key).check(),
   },
 });
 const ann: Principal = {
@@ -54,17 +64,17 @@ async function open(auth: Authenticate = byNote) {
       return Response.json((error as LatticeError).code);
     }
   });
-  const cluster = await createTestCluster({ functions: { note, api }, auth });
+  const cluster = await createTestCluster({ functions: { note, stock, api }, auth });
   for (const [key, text] of [
     ["ann/1", "one"],
     ["bob/1", "other"],
     ["t1", "ann"],
   ] as const)
     await cluster.client.get("note", key).write(text);
-  const fetch = (code: typeof route, token = "t1") => {
+  const fetch = (code: typeof route, token = "t1", more = {}) => {
     route = code;
-    const headers = { authorization: `Bearer ${token}` };
-    return cluster.nodes[0]!.fetch(new Request("http://localhost/", { headers }));
+    const headers = { ...(token !== "" && { authorization: `Bearer ${token}` }), ...more };
+    return cluster.nodes[0]!.fetch(new Request("http://localhost/app", { headers }));
   };
   const run = async (...given: Parameters<typeof fetch>) => (await fetch(...given)).json();
   return { cluster, fetch, run };
@@ -189,4 +199,116 @@ test("a client is asked to retry if the cluster cannot answer auth, even if auth
   cluster.network.split([own!], others);
   await cluster.time.sleep(10_000);
   assert.equal(await run((ctx, request) => ctx.authenticate(request)), "unavailable");
+});
+
+test("a route has the cluster's time, and watches internal queries", async () => {
+  const { cluster, run } = await open();
+  await cluster.time.sleep(3_600_000);
+  const inHandler = await cluster.client.get("note", "t1").now();
+  const sinceMs = Number(await run((ctx) => ctx.now())) - inHandler;
+  assert.ok(sinceMs >= 0 && sinceMs < 1_000, `${sinceMs}`);
+  assert.equal(await run((ctx) => first(ctx.get(note, "bob/1").watch("text"))), "other");
+});
+
+test("a route gets the inner refusal as the cause of a handler_error from any node, but a client does not", async () => {
+  const { cluster, run } = await open();
+  const causeOf = (result: Promise<unknown>) =>
+    result.catch((error: unknown) => {
+      const { code, cause } = error as LatticeError;
+      return cause instanceof LatticeError
+        ? `${code} ${cause.code} ${JSON.stringify(cause.data)}`
+        : code;
+    });
+  for (let at = 0; at < 9; at++) {
+    const causes = await run(async (ctx) => {
+      const key = ctx.get(note, `k${at}`);
+      const repeated = key.with({ idempotencyKey: "once" });
+      return [
+        await causeOf(key.relay()),
+        await causeOf(repeated.relay()),
+        await causeOf(repeated.relay()),
+        await causeOf(key.relayed()),
+        await causeOf(first(key.watch("relayed"))),
+      ];
+    });
+    assert.deepEqual(causes, Array(5).fill('handler_error failed_precondition {"left":0}'));
+    const key = cluster.client.get("note", `k${at}`);
+    const ofClient = [key.relay(), key.relayed(), first(key.watch("relayed"))].map(causeOf);
+    assert.deepEqual(await Promise.all(ofClient), Array(3).fill("handler_error"));
+  }
+});
+
+test("an idempotency key runs once, and another user who repeats it does not get its result", async () => {
+  const { cluster, run } = await open();
+  await cluster.client.get("note", "t2").write("bob");
+  const issue = (key: string) => async (ctx: RouteContext, request: Request) => {
+    await ctx.authenticate(request);
+    return ctx.get(note, key).with({ idempotencyKey: "order-1" }).issue();
+  };
+  for (let at = 0; at < 6; at++) {
+    const answers = [];
+    for (const token of ["t1", "t1", "t2", "nobody", "t1"])
+      answers.push(await run(issue(`k${at}`), token));
+    assert.deepEqual(answers, ["x", "x", "invalid_argument", "invalid_argument", "x"]);
+  }
+  await cluster.time.sleep(3_600_000);
+  assert.equal(await run(issue("k0"), "t2"), "invalid_argument");
+  assert.equal(
+    await run((ctx) => ctx.get(note, "k0").with({ idempotencyKey: "order-1" }).issue()),
+    "x",
+  );
+});
+
+/** Admits the sender, and streams a watch of the trusted `ctx`. */
+const trustedStream = async (ctx: RouteContext, request: Request) => {
+  await ctx.authenticate(request);
+  const values = ReadableStream.from(ctx.get(note, "ann/1").watch("text"));
+  return new Response(values.pipeThrough(new TextEncoderStream()));
+};
+
+test("the end of a login ends the watches of the trusted ctx, even if auth now takes the user for a guest", async () => {
+  let askedCount = 0;
+  const { cluster, fetch } = await open(() =>
+    userNamed(++askedCount === 1 ? "ann" : `guest-${askedCount}`),
+  );
+  const reader = (await fetch(trustedStream)).body!.getReader();
+  await reader.read();
+  await cluster.time.sleep(61_000);
+  await assert.rejects(reader.read(), /another user/);
+});
+
+test("a guest without credentials keeps a stream, although auth makes up a new id each time", async () => {
+  let askedCount = 0;
+  const { cluster, fetch } = await open(() => userNamed(`guest-${++askedCount}`));
+  const reader = (await fetch(trustedStream, "")).body!.getReader();
+  await reader.read();
+  await cluster.time.sleep(200_000);
+  await cluster.client.get("note", "ann/1").write("two");
+  assert.equal(Buffer.from((await reader.read()).value).toString(), "two");
+});
+
+test("in a test cluster, a route's socket carries messages, and ends with its login or its node", async () => {
+  const { cluster, fetch } = await open();
+  await cluster.client.get("note", "t2").write("bob");
+  const chat = async (ctx: RouteContext, request: Request) => {
+    await ctx.authenticate(request);
+    const { socket, response } = ctx.upgrade(request);
+    socket.onmessage = async ({ data }) =>
+      socket.send(await ctx.get(note, "ann/1").write(String(data)));
+    return response;
+  };
+  const connect = async (token: string) => {
+    const { status, webSocket } = await fetch(chat, token, { upgrade: "websocket" });
+    assert.equal(status, 101);
+    return webSocket!;
+  };
+  const next = async (socket: WebSocket, type: string) =>
+    (await once(socket, type))[0] as MessageEvent & CloseEvent;
+  const [ofAnn, ofBob] = [await connect("t1"), await connect("t2")];
+  ofAnn.send("hello");
+  assert.equal((await next(ofAnn, "message")).data, "hello");
+  await cluster.client.get("note", "t1").write("");
+  assert.equal((await next(ofAnn, "close")).code, 1008);
+  cluster.crash(cluster.nodes[0]!.id);
+  assert.equal((await next(ofBob, "close")).code, 1006);
 });
