@@ -6,4 +6,4 @@ import { counter, createApp } from "./app.ts";
 const [hostname = "", port] = process.argv.slice(2);
 const node = await startNode({ functions: { counter }, listen: { port: 0 }, logger: "warn" });
 const { fetch } = createApp((_env, key) => node.get("counter", key));
-serve({ fetch, hostname, port: Number(port), overrideGlobalObjects: false });
+serve({ fetch, hostname, port: Number(port) });
