@@ -171,11 +171,8 @@ export class Watches {
     ) {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
-    // A node may also watch internal queries, which the catalogue leaves out.
-    const mayBeInternal =
-      links.isOfNode && typeof query === "string" && !entry.handlers.includes(query);
-    if (query !== undefined && query !== broadcastsOperation && !mayBeInternal)
-      checkQuery(entry, query);
+    if (query !== undefined && query !== broadcastsOperation)
+      checkQuery(entry, query, links.isOfNode);
     return {
       functionName,
       key,
@@ -353,9 +350,11 @@ function isAwaited({ query, options }: HandleWatch): boolean {
 
 /**
  * Checks that `query` names a query of the function.
+ * @param isOfNode whether it may also be an internal query, which the catalogue leaves out
  * @throws LatticeError `invalid_argument` or `not_found`
  */
-function checkQuery(entry: CatalogueEntry, query: unknown): void {
+function checkQuery(entry: CatalogueEntry, query: unknown, isOfNode: boolean): void {
+  if (isOfNode && typeof query === "string" && !entry.handlers.includes(query)) return;
   if (typeof query === "string" && isQuery(entry, query)) return;
   const what = typeof query === "string" ? `${query} is a handler` : "watch takes a query's name";
   throw new LatticeError(

@@ -18,7 +18,7 @@ const realPaceMs = 1_000;
 export const ownedByTest: SocketOwner = {
   run: (listener) => listener(),
   failed: (error) =>
-    queueMicrotask(() => {
+    void Promise.resolve().then(() => {
       throw error;
     }),
   mayBuffer: () => true,

@@ -34,7 +34,7 @@ test("routes get every path and WebSocket on their own port, but webhooks stay, 
     "/yjs/a",
   ]) {
     assert.equal(await textOf(url + path), `mine ${path}`);
-    const [{ data }] = (await once(new WebSocket(url + path), "message")) as [MessageEvent<string>];
+    const [{ data }] = (await once(new WebSocket(url + path), "message")) as [{ data: string }];
     assert.equal(data, `mine ${path}`);
   }
   assert.equal(await textOf(`${url}/webhooks/hook`), "hook");
