@@ -20,6 +20,13 @@ export function innerRefusal(value: Value): LatticeError {
   return refusal;
 }
 
+/** Returns the inner refusal of a `handler_error`, if it has one. */
+export function innerRefusalIn({ code, cause }: LatticeError): LatticeError | undefined {
+  return code === "handler_error" && packed.has(cause as object)
+    ? (cause as LatticeError)
+    : undefined;
+}
+
 /** Returns the `data` with which an error is sent to another node, or stored for a retry. */
 export function dataToSend({ code, data, cause }: LatticeError): unknown {
   return code === "handler_error" ? packed.get(cause as object) : data;

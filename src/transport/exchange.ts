@@ -19,7 +19,7 @@ export interface Exchange {
    * @throws TypeError if the Fetch API cannot express the request's host, path or method
    */
   open(ending: AbortController, closed: (reason?: Error) => void): Request;
-  /** Makes the reader of the request's body fail. */
+  /** Makes the reader of the request's body fail, unless all of that has arrived. */
   abortBody(reason: Error): void;
   /** Sends a whole response in one write. */
   send(head: ResponseHead, body?: Uint8Array): void;

@@ -59,3 +59,14 @@ export const fragmentCountMax = 1024;
  * abnormally small chunks reaches that maximum.
  */
 export const chunkBytesMin = 512;
+/**
+ * The limits of the WebSockets of routes. Their peers are any program on any link, and the system's buffers can hold
+ * megabytes, behind which a ping or a close waits while the peer seems to read nothing.
+ */
+export const routeSocketLimits = {
+  stuckMs: 60_000,
+  pongTimeoutMs: 60_000,
+  closeTimeoutMs: 60_000,
+  /** This lets the largest message come in fragments of 1 KiB. */
+  fragmentCountMax: 16 * 1024,
+} as const;

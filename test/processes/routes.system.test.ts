@@ -141,13 +141,13 @@ test("a write to a stream that the node has cancelled does not end the process, 
   const code = `
 import { defineRoutes } from "latticework";
 export const api = defineRoutes(({ url }) => {
-  if (url.endsWith("/bug")) setTimeout(() => { throw new TypeError("a bug"); });
+  if (url.endsWith("/bug")) setTimeout((stream) => stream.getReader() + stream.getReader(), 0, new ReadableStream());
   if (!url.endsWith("/ticks")) return new Response("alive");
   return new Response(new ReadableStream({ start: (ticks) => setInterval(() => ticks.enqueue("tick"), 5) }));
 });`;
   const node = await new Project(t, { "functions.mjs": code }).start();
   assert.equal((await fetch(httpOf(node, "ticks"), { method: "HEAD" })).status, 200);
-  await node.process.said(/written to a stream that has ended/);
+  await node.process.said(/has used a request that is over/);
   assert.equal(await textOf(httpOf(node, "")), "alive");
   await fetch(httpOf(node, "bug")).catch(() => undefined);
   assert.notEqual((await node.process.ended).how, 0);

@@ -5,6 +5,7 @@ import { LatticeError } from "../../model/error.ts";
 import { callOn, currentHost, type Host } from "../../node/lasting-client.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
+import { reportOutlived } from "../../platform/node/outlived-errors.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import { LogThrottle } from "../../runtime/diagnostics/log-throttle.ts";
 import type { Goal } from "../../runtime/hooks.ts";
@@ -28,6 +29,7 @@ export class ApplicationRoutes {
   readonly #slice: TimeSlice;
   readonly #cost = new JobCost();
   readonly #queue = new LinkedList<RequestLife>();
+  readonly #onOutlived: (error: Error) => void;
   #runCount = 0;
 
   constructor(node: LatticeNode) {
@@ -37,7 +39,12 @@ export class ApplicationRoutes {
     this.#origins = new AllowedOrigins(settings.allowedOrigins);
     this.#deadlines = new DeadlineWheel(clock, timers);
     this.#slice = new TimeSlice(clock, timers, () => this.#takeUp());
-    const [lateRoutes, lateWrites] = [new RefusalLog(clock, logger), new RefusalLog(clock, logger)];
+    const [lateRoutes, lateCode] = [new RefusalLog(clock, logger), new RefusalLog(clock, logger)];
+    this.#onOutlived = (error) => {
+      const message = "code has used a request that is over, and has not caught the error";
+      // It is no mistake to be waiting for something when the client leaves.
+      if (error.name !== "AbortError") lateCode.warn(message, "", { error });
+    };
     const room = new RequestRoom(memory, heapBytesMax);
     this.#services = {
       node,
@@ -45,10 +52,6 @@ export class ApplicationRoutes {
       lives: new TransientMap(),
       throttle: new LogThrottle(node.parts.scheduler, logger),
       lateRoutes,
-      onLateWrite: (error) => {
-        const advice = "stop writing when request.signal is aborted";
-        lateWrites.warn(`code has written to a stream that has ended: ${advice}`, "", { error });
-      },
       ended: (run) => {
         this.#deadlines.cancel(run);
         room.waitingCount -= 1;
@@ -69,6 +72,7 @@ export class ApplicationRoutes {
     if (!isServing || parts.turns.refusesCalls || !room.admitsRequest)
       return sendFailure(exchange, 503);
     if (functionName === undefined) return sendFailure(exchange, 404);
+    reportOutlived(this.#onOutlived);
     const run = new RouteRun(this.#services, functionName, ++this.#runCount);
     const life = new RequestLife(this.#services, exchange, run);
     const { arrivedAt } = run.request;
@@ -111,8 +115,8 @@ export class ApplicationRoutes {
     if (exchange.canUpgrade && !this.#maySendCookies(request)) request.headers.delete("cookie");
     const ctx = routeContextOf(node, life, this.#origins);
     const host: Host = (call) => {
-      const result = callOn(node, call);
-      return mayWrite(call, registry.find(call.functionName)) ? life.noteChange(result) : result;
+      if (!mayWrite(call, registry.find(call.functionName))) return callOn(node, call);
+      return life.lateness ? Promise.reject(life.lateness) : life.noteChange(callOn(node, call));
     };
     try {
       const code = () => currentHost.run(host, route, request, ctx);

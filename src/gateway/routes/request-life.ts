@@ -9,10 +9,10 @@
  * | the response ends             | stays      | end                | all of it                |
  * | HEAD                          | is aborted | end                | the head                 |
  * | the sender or socket has gone | is aborted | end, or throw¹     | –                        |
- * | the route's code throws       | is aborted | end                | 500, a cut body, or 1011 |
+ * | the route's code throws       | is aborted | throw              | 500, a cut body, or 1011 |
  * | the deadline passes           | is aborted | throw, as calls do | 504                      |
  * | the login ends²               | is aborted | throw              | a cut body, or 1008      |
- * | the node stops                | is aborted | end, or throw¹     | 503, a cut body, or 1001 |
+ * | the node stops                | is aborted | throw              | 503, a cut body, or 1001 |
  *
  * ¹ While the route runs, which would otherwise go on as if it had seen what it waits for.
  * ² Only if the request has a watch or a socket. Until the route has answered, only its watches end.
@@ -23,16 +23,15 @@ import { refusedUser, type Principal } from "../../model/principal.ts";
 import { shown } from "../../model/shown.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { isOutlived, outlive, outliveLateWrites } from "../../platform/node/outlived-errors.ts";
-import type { Timers } from "../../platform/platform.ts";
+import type { Platform } from "../../platform/platform.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
-import type { Credentials } from "../../runtime/clients/access.ts";
 import { senderLeft, type Exchange } from "../../transport/exchange.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { secondsUntilRetry } from "../problem.ts";
 import { isResponse } from "../responses.ts";
 import type { RequestRoom } from "./request-room.ts";
 import { ResponseWriter, sendFailure } from "./response-writer.ts";
-import { RouteLogin } from "./route-login.ts";
+import { RouteLogin, type ShownCredentials } from "./route-login.ts";
 import type { RouteRun } from "./route-run.ts";
 import { RouteSocket } from "./route-socket.ts";
 
@@ -45,8 +44,6 @@ export interface LifeServices {
   readonly room: RequestRoom;
   /** The requests that are not over, by the numbers of their runs. */
   readonly lives: TransientMap<number, RequestLife>;
-  /** Logs a write to a stream that the node has cancelled. */
-  readonly onLateWrite: (error: Error) => void;
 }
 
 type EndWatch = (error?: Error) => void;
@@ -98,7 +95,7 @@ export class RequestLife {
       return this.fail(error);
     }
     this.run.end();
-    if (this.#loginEnd !== undefined) this.#interrupt(this.#loginEnd, policyCode);
+    if (this.#loginEnd !== undefined) this.#interrupt(this.#loginEnd);
   }
 
   /** Answers for a route that has thrown. */
@@ -139,7 +136,7 @@ export class RequestLife {
   }
 
   /** Remembers what `auth` has answered for the sender. */
-  noteLogin(credentials: Credentials, principal: Principal | undefined): void {
+  noteLogin(credentials: ShownCredentials, principal: Principal | undefined): void {
     this.user = principal?.id ?? (this.user || refusedUser);
     if (principal === undefined || this.#isOver) return;
     const login = new RouteLogin(this.#services.node, credentials, principal, this.#loginEnded);
@@ -180,7 +177,7 @@ export class RequestLife {
     const headers = { upgrade: "websocket" };
     const isPossible = this.exchange.canUpgrade && this.#isRunning && !this.#isOver;
     if (!isPossible) {
-      this.#timers.defer(() => socket.abandon());
+      this.#platform.timers.defer(() => socket.abandon());
       return { socket, response: new Response("Upgrade Required\n", { status: 426, headers }) };
     }
     this.#dropSocket();
@@ -190,8 +187,8 @@ export class RequestLife {
     return { socket, response: new Response(null, { headers }) };
   }
 
-  get #timers(): Timers {
-    return this.#services.node.parts.foundation.platform.timers;
+  get #platform(): Platform {
+    return this.#services.node.parts.foundation.platform;
   }
 
   get #isLive(): boolean {
@@ -209,18 +206,19 @@ export class RequestLife {
     if (!this.#isLive) return;
     this.#loginEnd = outlive(error);
     this.#endWatches(error);
-    if (!this.#isRunning) this.#interrupt(error, policyCode);
+    if (!this.#isRunning) this.#interrupt(error);
   };
 
   #send(response: Response): void {
     this.#dropSocket();
-    const writer = new ResponseWriter(response, this.exchange, this.#timers, {
+    const writer = new ResponseWriter(response, this.exchange, this.#platform, {
       streams: (isEventStream) => void this.#takeRoom(isEventStream || this.#isLive),
       failed: (error) => this.#failLater("the response of a route failed", error),
     });
     this.#writer = writer;
     if (this.request.method !== "HEAD") return void writer.send();
     // A router may have dropped the body without cancelling it, so the signal is aborted in any case.
+    this.#endWatches(undefined);
     this.#abort(senderLeft());
     writer.sendHead();
     this.#close();
@@ -256,13 +254,13 @@ export class RequestLife {
   }
 
   /** Gives up a request that has been answered. The route first gets a moment to write its last words. */
-  #interrupt(reason: LatticeError, closeCode?: number): void {
+  #interrupt(reason: LatticeError): void {
     if (this.#isOver || this.#writer?.isOver === true) return;
     this.#abort(reason);
-    this.#timers.afterPoll(() => this.#giveUp(reason, closeCode));
+    this.#platform.timers.afterPoll(() => this.#giveUp(reason));
   }
 
-  #giveUp(thrown: unknown, closeCode = errorCode): void {
+  #giveUp(thrown: unknown, closeCode = this.#loginEnd ? policyCode : errorCode): void {
     const [writer, socket] = [this.#writer, this.#socket];
     // What has been written to its end is left to the connection.
     if (this.#isOver || writer?.isOver === true) return;
@@ -286,11 +284,11 @@ export class RequestLife {
   /** Tells the route. This comes before its body is cancelled, so that a listener may still write to that. */
   #abort(reason: Error): void {
     if (this.#reason !== undefined) return;
-    outliveLateWrites(this.#services.onLateWrite);
+    outliveLateWrites();
     this.#reason = outlive(reason);
     this.#ending.abort(reason);
     this.exchange.abortBody(reason);
-    this.#endWatches(this.#isRunning ? reason : undefined);
+    this.#endWatches(reason);
   }
 
   #endWatches(error: Error | undefined): void {
@@ -302,10 +300,10 @@ export class RequestLife {
   #close(reason?: Error): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    if (!this.#isRunning) this.#endWatches(undefined);
     if (reason !== undefined) this.#abort(reason);
     if (this.#reason !== undefined) this.#writer?.cancel(this.#reason);
     if (this.#socket?.isAccepted === false) this.#dropSocket();
-    this.#endWatches(undefined);
     for (const login of this.#logins?.values() ?? []) login.stop();
     if (this.#isStream) this.#services.room.releaseStream();
     this.#services.lives.delete(this.run.number);

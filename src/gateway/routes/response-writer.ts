@@ -4,7 +4,8 @@
  */
 import { noop } from "../../model/empty.ts";
 import { shown } from "../../model/shown.ts";
-import type { Timer, Timers } from "../../platform/platform.ts";
+import type { Clock, Platform, Timer, Timers } from "../../platform/platform.ts";
+import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import type { Exchange, ResponseHead } from "../../transport/exchange.ts";
 import { joined } from "../../transport/http-body.ts";
 import { withoutTransferHeaders } from "../responses.ts";
@@ -13,6 +14,8 @@ import { withoutTransferHeaders } from "../responses.ts";
 const headWaitMs = 250;
 /** A body of several chunks that are all ready counts as whole up to this size. */
 const gatheredBytesMax = 64 * 1024;
+/** The clock is read after this many chunks. */
+const chunksPerLook = 16;
 /** The Fetch API lets control characters into a header, but HTTP does not (RFC 9110, 5.5). */
 const invalidValue = /[^\t\x20-\x7e\x80-\xff]/;
 
@@ -29,6 +32,7 @@ export class ResponseWriter {
   /** Whether nothing more will be written. */
   isOver = false;
   readonly #exchange: Exchange;
+  readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #events: WriterEvents;
   readonly #response: Response;
@@ -36,12 +40,20 @@ export class ResponseWriter {
   readonly #reader: ReadableStreamDefaultReader<unknown> | undefined;
   #announcedBytes: number | undefined;
   #bytes = 0;
-  /** The chunks that wait with the head. */
+  #chunkCount = 0;
+  #pausedAt: number | undefined;
+  /** The chunks that wait with the head, or the one that has reached the announced length. */
   readonly #held: Uint8Array[] = [];
   #timer: Timer | undefined;
 
-  constructor(response: Response, exchange: Exchange, timers: Timers, events: WriterEvents) {
+  constructor(
+    response: Response,
+    exchange: Exchange,
+    { clock, timers }: Platform,
+    events: WriterEvents,
+  ) {
     this.#exchange = exchange;
+    this.#clock = clock;
     this.#timers = timers;
     this.#events = events;
     this.#response = response;
@@ -98,10 +110,30 @@ export class ResponseWriter {
       const chunk = bytesOf(read.value);
       this.#bytes += chunk.length;
       if (this.#bytes > (this.#announcedBytes ?? Infinity)) throw this.#wrongLength("at least ");
-      const drained = this.hasBegun ? this.#exchange.write(chunk) : this.#hold(chunk);
+      const drained = this.hasBegun ? this.#write(chunk) : this.#hold(chunk);
       if (drained !== undefined) await drained;
+      if (++this.#chunkCount % chunksPerLook === 0) await this.#letOthersRun();
     }
   }
+
+  /** A body that is always ready, for a client that keeps up, would never leave the event loop to other work. */
+  async #letOthersRun(): Promise<void> {
+    const now = this.#clock.now();
+    if (now - (this.#pausedAt ??= now) < sliceMs) return;
+    await new Promise<void>((resolve) => this.#timers.afterPoll(resolve));
+    this.#pausedAt = this.#clock.now();
+  }
+
+  /** The last announced bytes wait a moment for the body's end, because with them a longer body would look complete. */
+  #write(chunk: Uint8Array): Promise<void> | undefined {
+    if (this.#bytes !== this.#announcedBytes) return this.#exchange.write(chunk);
+    if (this.#held.push(chunk) === 1) this.#timer = this.#timers.after(headWaitMs, this.#writeHeld);
+    return undefined;
+  }
+
+  readonly #writeHeld = (): void => {
+    if (this.#held.length > 0) void this.#exchange.write(joined(this.#held.splice(0)));
+  };
 
   #hold(chunk: Uint8Array): Promise<void> | undefined {
     const count = this.#held.push(chunk);
@@ -127,7 +159,7 @@ export class ResponseWriter {
       headers.push(["x-accel-buffering", "no"]);
     this.hasBegun = true;
     this.#exchange.begin(this.#head);
-    return this.#held.length > 0 ? this.#exchange.write(joined(this.#held.splice(0))) : undefined;
+    return this.#held.length > 0 ? this.#write(joined(this.#held.splice(0))) : undefined;
   }
 
   #end(): void {
@@ -136,7 +168,10 @@ export class ResponseWriter {
     if (hasLength && this.#bytes < (this.#announcedBytes ?? 0)) throw this.#wrongLength("");
     this.isOver = true;
     this.#timer?.cancel();
-    if (this.hasBegun) return this.#exchange.end();
+    if (this.hasBegun) {
+      this.#writeHeld();
+      return this.#exchange.end();
+    }
     if (hasLength && this.#announcedBytes === undefined)
       head.headers.push(["content-length", String(this.#bytes)]);
     this.#exchange.send(head, this.#reader && joined(this.#held.splice(0)));

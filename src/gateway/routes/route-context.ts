@@ -18,6 +18,7 @@ import { isBuiltIn } from "../../runtime/clients/access.ts";
 import { isTrustedPage, type AllowedOrigins } from "../../transport/origins.ts";
 import { atExpiry, credentialsOf, passedOn } from "../authorization.ts";
 import type { RequestLife } from "./request-life.ts";
+import { ShownCredentials } from "./route-login.ts";
 import { checkCall, permittedWatch } from "./user-grants.ts";
 import { watchUntil } from "./watch-until.ts";
 
@@ -60,10 +61,11 @@ async function authenticate(
   if (access.isOpen) return passedOn;
   const headers = headersOf(request);
   if (isOfForeignPage(headers, origins)) delete headers["cookie"];
-  const credentials = credentialsOf({ headers, remoteAddress: life.exchange.remoteAddress });
+  const { remoteAddress } = life.exchange;
+  const credentials = new ShownCredentials(credentialsOf({ headers, remoteAddress }));
   let principal: Principal | undefined;
   try {
-    principal = await access.admit(credentials);
+    principal = await access.admit(credentials.given);
   } catch (error) {
     if (!(error instanceof LatticeError && error.code === "unauthenticated")) throw error;
   }

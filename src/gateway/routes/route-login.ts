@@ -7,6 +7,31 @@ import type { Credentials } from "../../runtime/clients/access.ts";
 import { StandingLogin } from "../../runtime/clients/standing-login.ts";
 import { atExpiry } from "../authorization.ts";
 
+/**
+ * Credentials that note whether `auth` has found anything in them. Whoever has shown something may have signed out
+ * since, and would then look just like a guest. Only `auth` knows which headers count.
+ */
+export class ShownCredentials {
+  readonly given: Credentials;
+  isAnonymous: boolean;
+
+  constructor(credentials: Credentials) {
+    this.isAnonymous = credentials.token === undefined;
+    this.given = this.isAnonymous
+      ? { ...credentials, headers: this.#noting(credentials) }
+      : credentials;
+  }
+
+  #noting({ headers }: Credentials): Credentials["headers"] {
+    const noting = {};
+    for (const [name, value] of Object.entries(headers)) {
+      const get = (): unknown => ((this.isAnonymous = false), value);
+      Object.defineProperty(noting, name, { get, enumerable: true, configurable: true });
+    }
+    return noting;
+  }
+}
+
 export class RouteLogin {
   /** Why the login has ended, if it has. */
   failure: LatticeError | undefined;
@@ -18,14 +43,13 @@ export class RouteLogin {
 
   constructor(
     node: LatticeNode,
-    credentials: Credentials,
+    { given: credentials, isAnonymous }: ShownCredentials,
     principal: Principal,
     ended: (error: LatticeError) => void,
   ) {
     this.#node = node;
     this.#principal = principal;
     this.#ended = (error) => ended((this.failure ??= error));
-    const { token, headers } = credentials;
     this.#standing = new StandingLogin({
       access: node.access,
       timers: node.parts.foundation.platform.timers,
@@ -33,8 +57,7 @@ export class RouteLogin {
       principal,
       ended: this.#ended,
       isBrief: true,
-      // Whoever has shown credentials may have signed out since, and would then look just like a guest.
-      mayBeGuest: (token ?? headers["cookie"] ?? headers["authorization"]) === undefined,
+      mayBeGuest: isAnonymous,
     });
   }
 

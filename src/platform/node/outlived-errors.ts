@@ -4,10 +4,11 @@
  */
 import process from "node:process";
 import { isError } from "../../model/any-realm.ts";
+import { noop } from "../../model/empty.ts";
 
 const outlived = new WeakSet<object>();
-/** Is told of each write to a closed stream, once a node has cancelled one. */
-let onLateWrite: ((error: Error) => void) | undefined;
+let report: (error: Error) => void = noop;
+let outlivesLateWrites = false;
 let isCapturing = false;
 
 /** Returns the error with which a request, or a part of it, ends. It will not end the process if nobody catches it. */
@@ -23,9 +24,14 @@ export function isOutlived(error: unknown): boolean {
 }
 
 /** Lets the process outlive writes to closed web streams. Their errors do not say which stream they mean. */
-export function outliveLateWrites(report: (error: Error) => void): void {
+export function outliveLateWrites(): void {
   capture();
-  onLateWrite = report;
+  outlivesLateWrites = true;
+}
+
+/** Sets who is told of the uncaught errors that the process outlives. */
+export function reportOutlived(to: (error: Error) => void): void {
+  report = to;
 }
 
 function capture(): void {
@@ -34,15 +40,18 @@ function capture(): void {
   // Node.js takes a callback for a sign that no report is wanted.
   const { reportOnUncaughtException } = process.report;
   process.addUncaughtExceptionCaptureCallback((error: unknown) => {
-    if (isOutlived(error)) return true;
-    if (onLateWrite === undefined || !isOfClosedStream(error)) return false;
-    onLateWrite(error);
+    if (!isOutlived(error) && !(outlivesLateWrites && isOfClosedStream(error))) return false;
+    report(error as Error);
     return true;
   });
   process.report.reportOnUncaughtException = reportOnUncaughtException;
 }
 
+/** Node.js gives every misuse of a stream the same code, so only the message tells that a stream was closed. */
 function isOfClosedStream(error: unknown): error is Error {
-  if (!isError(error) || error.name !== "TypeError") return false;
-  return (error as NodeJS.ErrnoException).code === "ERR_INVALID_STATE";
+  if (!isError(error) || (error as NodeJS.ErrnoException).code !== "ERR_INVALID_STATE")
+    return false;
+  return /(Controller|Stream) (is (already )?closed|has been terminated)$|Unable to enqueue$/.test(
+    error.message,
+  );
 }

@@ -15,7 +15,7 @@ import {
   type ErrorCode,
   type ErrorDetails,
 } from "../../model/error.ts";
-import { dataToSend, detailsOfData, innerRefusal } from "../../model/inner-refusal.ts";
+import { innerRefusal, innerRefusalIn } from "../../model/inner-refusal.ts";
 import { limits } from "../../model/limits.ts";
 import { shortened } from "../../model/shown.ts";
 import type { Logger } from "../../platform/platform.ts";
@@ -321,7 +321,7 @@ export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean)
 function innerRefusalOf(thrown: unknown, isRefusal: boolean): LatticeError | undefined {
   try {
     if (!(thrown instanceof LatticeError)) return undefined;
-    if (!isRefusal) return detailsOfData(thrown.code, dataToSend(thrown)).cause as LatticeError;
+    if (!isRefusal) return innerRefusalIn(thrown);
     const { code, message, reason, key, call, data } = thrown;
     const details = { code, message, reason, function: thrown.function, key, call, data };
     return innerRefusal(coerceValue(details)!);
@@ -368,7 +368,11 @@ function refusalOfOther(turn: Turn, thrown: unknown): ErrorCode | undefined {
     if (!(thrown instanceof LatticeError)) return undefined;
     const { code, key, call } = thrown;
     const isRefusal = code === "too_large" || refusalCodes.some((refusal) => refusal === code);
-    return isRefusal && key !== undefined && call !== turn.callId ? code : undefined;
+    // The nested calls of a transaction may have the same `call`.
+    const { address } = turn.request;
+    const isOwn =
+      call === turn.callId && key === address.key && thrown.function === address.functionName;
+    return isRefusal && key !== undefined && !isOwn ? code : undefined;
   } catch {
     // Looking at what user code threw may throw again.
     return undefined;

@@ -55,9 +55,16 @@ export function isSettled({ number, path }: Omit<CallName, "caller">, known: Set
 /** The estimated memory size of a call record in bytes, excluding its caller id and outcome. */
 const recordBytes = 300;
 
-/** The estimated memory size of a call's record. */
-export function bytesOfCall(call: Pick<EndedCall, "caller" | "outcome">): number {
-  return recordBytes + call.caller.length + outcomeBytes(call.outcome);
+/** Begins the path of a second record, which holds the user for whom a route has made a call. */
+export const userMark = "@";
+
+/**
+ * The estimated memory size of a call's record. A user counts as part of the call's own record, so that a key
+ * remembers as many calls with users as without.
+ */
+export function bytesOfCall(call: Pick<EndedCall, "caller" | "path" | "outcome">): number {
+  const ownBytes = call.path.startsWith(userMark) ? 0 : recordBytes + call.caller.length;
+  return ownBytes + outcomeBytes(call.outcome);
 }
 
 /** Orders calls by number, then path; 0 for the same call. */

@@ -5,10 +5,11 @@
 import { ServerResponse, STATUS_CODES, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { noBytes } from "../../model/empty.ts";
 import type { Timers } from "../../platform/platform.ts";
 import { hostAndPort } from "../address.ts";
 import { senderLeft, type Exchange, type ResponseHead, type SocketHandlers } from "../exchange.ts";
-import { maxFrameBytesDefault, streamSilenceMsMax } from "../limits.ts";
+import { maxFrameBytesDefault, routeSocketLimits, streamSilenceMsMax } from "../limits.ts";
 import type { ConnectionSet } from "./connection-set.ts";
 import { RequestWithLazySignal } from "./lazy-signal.ts";
 import { RequestBody } from "./request-body.ts";
@@ -32,8 +33,8 @@ interface Upgrade {
   readonly connections: ConnectionSet;
 }
 
-/** The sockets whose current request has a body, and is being answered by a route. */
-const uploading = new WeakSet<object>();
+/** The sockets on which the body of a request to a route is arriving, with that request. */
+const uploading = new WeakMap<object, IncomingMessage>();
 /** The headers that a route cannot set on the response that accepts a WebSocket. */
 const ofHandshake = /^(connection|upgrade|content-.*|transfer-encoding|sec-websocket-.*)$/;
 
@@ -74,10 +75,12 @@ export class PortExchange implements Exchange {
         : new RequestWithLazySignal(urlOf(incoming), method === "GET" ? undefined : init, ending);
     // This takes half the time of passing the headers to the constructor.
     for (const name in headers) request.headers.append(name, String(headers[name]));
-    if (body !== undefined) uploading.add(this.#socket);
+    if (body !== undefined) uploading.set(this.#socket, incoming);
     this.#body = body;
     this.#outgoing.on("close", () => {
-      if (!this.#isUpgraded) closed(this.#outgoing.writableEnded ? undefined : senderLeft());
+      // A large body has been ended long before it has left.
+      const isSent = this.#outgoing.writableEnded && !(this.#isWatched && this.#socket.destroyed);
+      if (!this.#isUpgraded) closed(isSent ? undefined : senderLeft());
     });
     return request;
   }
@@ -93,7 +96,8 @@ export class PortExchange implements Exchange {
 
   begin(head: ResponseHead): void {
     this.#writeHead(head);
-    this.#outgoing.flushHeaders();
+    // `flushHeaders` would encode the head as UTF-8 instead of Latin-1.
+    this.#outgoing.write(noBytes);
   }
 
   write(chunk: Uint8Array): Promise<void> | undefined {
@@ -108,6 +112,9 @@ export class PortExchange implements Exchange {
   }
 
   cut(): void {
+    // In HTTP/1.0 a body ends with its connection, so only a reset shows that it is incomplete.
+    if (this.#incoming.httpVersion === "1.0" && !(this.#socket instanceof TLSSocket))
+      this.#socket.resetAndDestroy();
     this.#outgoing.destroy();
   }
 
@@ -115,7 +122,12 @@ export class PortExchange implements Exchange {
     const { head, connections } = this.#upgrade!;
     const socket = this.#socket;
     const protocol = headers.get("sec-websocket-protocol") ?? false;
-    const options = { skipUTF8Validation: false, handleProtocols: () => protocol };
+    const options = {
+      skipUTF8Validation: false,
+      handleProtocols: () => protocol,
+      maxFragments: routeSocketLimits.fragmentCountMax,
+      closeTimeout: routeSocketLimits.closeTimeoutMs,
+    };
     const server = socketServer(maxFrameBytesDefault, options);
     server.on("headers", (lines) => {
       for (const [name, value] of headers)
@@ -139,11 +151,10 @@ export class PortExchange implements Exchange {
   }
 
   #end(last: Uint8Array | undefined): void {
-    const [incoming, socket] = [this.#incoming, this.#socket];
     if (this.#body !== undefined) {
-      uploading.delete(socket);
       this.#body.finish();
-      if (!incoming.complete) endWithSocket(incoming);
+      if (this.#incoming.complete) uploading.delete(this.#socket);
+      else endWithSocket(this.#incoming);
     }
     this.#outgoing.end(last);
     if (this.#outgoing.writableLength > 0) this.#watchReader();
@@ -207,12 +218,12 @@ function urlOf({ headers: { host = "localhost" }, url = "", socket }: IncomingMe
   return `${socket instanceof TLSSocket ? "https" : "http"}://${host}${url}`;
 }
 
-/** Exempts the requests of routes from a server's time limit for a whole request. They have their own deadline. */
+/** Exempts the requests of routes from a server's time limit for a whole request. They have their own limits. */
 export function allowSlowUploads(server: Server): void {
   const emit = server.emit.bind(server) as (event: string, ...args: unknown[]) => boolean;
   server.emit = (event: string, ...args: unknown[]) => {
     const isLate = event === "clientError" && (args[0] as NodeJS.ErrnoException).code === lateCode;
-    return (isLate && uploading.has(args[1] as object)) || emit(event, ...args);
+    return (isLate && uploading.get(args[1] as object)?.complete === false) || emit(event, ...args);
   };
 }
 

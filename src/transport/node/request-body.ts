@@ -22,9 +22,12 @@ const droppedBytesMax = 256 * 1024 * 1024;
 
 const byBytes = { highWaterMark: 0, size: (chunk: Uint8Array) => chunk.length };
 
+/** `complete` is that of `IncomingMessage`. */
+type Source = Readable & { readonly complete?: boolean };
+
 export class RequestBody {
   readonly stream: ReadableStream<Uint8Array>;
-  readonly #source: Readable;
+  readonly #source: Source;
   readonly #timers: Pick<Timers, "after">;
   /** Is `undefined` once the route gets no further chunks. */
   #controller: ReadableStreamDefaultController<Uint8Array> | undefined;
@@ -34,7 +37,7 @@ export class RequestBody {
   #droppedBytes = 0;
   #timer: Timer | undefined;
 
-  constructor(source: Readable, timers: Pick<Timers, "after">) {
+  constructor(source: Source, timers: Pick<Timers, "after">) {
     this.#source = source;
     this.#timers = timers;
     const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
@@ -44,8 +47,17 @@ export class RequestBody {
     this.stream = new ReadableStream({ start, pull: () => this.#resume(), cancel }, byBytes);
   }
 
-  /** Makes the route's reads fail, unless it has been given the whole body. */
+  /** Makes the route's reads fail, unless the whole body has arrived: its sender need not wait for the response. */
   abort(reason: Error): void {
+    const source = this.#source;
+    if (source.complete !== true) return this.#fail(reason);
+    // Node.js destroys the request of a sender that has left, but its last bytes can still be read.
+    source.off("data", this.#take);
+    for (let chunk: unknown; (chunk = source.read()) !== null;) this.#take(chunk as Uint8Array);
+    this.#ended();
+  }
+
+  #fail(reason: Error): void {
     this.#controller?.error(outlive(reason));
     this.#stopGiving();
   }
@@ -54,18 +66,22 @@ export class RequestBody {
   finish(): void {
     if (this.#isAnswered || this.#source.readableEnded) return;
     this.#isAnswered = true;
-    if (!this.stream.locked)
-      this.abort(new TypeError("the response has ended before the request's body was read"));
+    if (!this.stream.locked && !this.#isListening)
+      this.#fail(new TypeError("the response has ended before the request's body was read"));
     this.#resume();
     if (!this.#source.destroyed) this.#lookLater(requestTimeoutMs);
   }
 
+  /** @param leftMs how long the connection stays open unless the route reads on */
   #lookLater(leftMs: number): void {
     const readBytes = this.#givenBytes - this.#unreadBytes;
     this.#timer = this.#timers.after(lookEveryMs, () => {
-      if (this.#unreadBytes > 0 && this.#givenBytes - this.#unreadBytes === readBytes)
-        this.abort(new TypeError("the route has stopped reading the body after its response"));
-      if (leftMs > lookEveryMs) this.#lookLater(leftMs - lookEveryMs);
+      const isRead =
+        this.#controller !== undefined && this.#givenBytes - this.#unreadBytes > readBytes;
+      if (this.#unreadBytes > 0 && !isRead)
+        this.#fail(new TypeError("the route has stopped reading the body after its response"));
+      if (isRead) this.#lookLater(requestTimeoutMs);
+      else if (leftMs > lookEveryMs) this.#lookLater(leftMs - lookEveryMs);
       else this.#source.destroy();
     });
   }

@@ -74,6 +74,8 @@ export class WebSocketConnection implements Connection, SocketWire {
   #queue: (Uint8Array | string)[] = [];
   #next = 0;
   #queuedBytes = 0;
+  /** The arguments of a `closeWith` that waits for the queue. */
+  #closeLater: [code: number | undefined, reason: string] | undefined;
   #isAboveHighWater = false;
   #hasProgressed = true;
   #stuckRounds = 0;
@@ -150,14 +152,20 @@ export class WebSocketConnection implements Connection, SocketWire {
   close(code: number, reason: string): void {
     const text = checkClose(code, reason);
     if (this.#state === "opening") this.abandon(ending("closed", reason, code));
-    else this.closeWith(code, text);
+    else if (this.#state === "open") {
+      this.#giveMore(Infinity);
+      this.closeWith(code, text);
+    }
   }
 
   closeWith(code: number | undefined, reason: string): void {
     if (this.#state !== "open") return;
-    this.#giveMore(Infinity);
-    this.#state = "closing";
-    this.#socket.close(code, reason);
+    // The handshake has a time limit, so it begins only when the queue is empty.
+    if (this.#queuedBytes > 0) this.#closeLater ??= [code, reason];
+    else {
+      this.#state = "closing";
+      this.#socket.close(code, reason);
+    }
   }
 
   /**
@@ -257,7 +265,12 @@ export class WebSocketConnection implements Connection, SocketWire {
 
   readonly #onWritten = (): void => {
     this.#hasProgressed = true;
-    if (this.#queuedBytes > 0 && this.#state === "open") this.#giveMore(givenBytesMax);
+    if (this.#queuedBytes > 0 && this.#state === "open") {
+      // Only a peer that reads can have made room, and its pong may wait behind all this.
+      this.#hasHeard = true;
+      this.#giveMore(givenBytesMax);
+      if (this.#closeLater !== undefined) this.closeWith(...this.#closeLater);
+    }
     if (!this.#isAboveHighWater || this.bufferedBytes >= lowWaterBytes) return;
     this.#isAboveHighWater = false;
     if (this.#state === "open") this.#handlers.drain?.();

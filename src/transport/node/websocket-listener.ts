@@ -11,6 +11,7 @@ import type { AddressInfo, Server } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Timers } from "../../platform/platform.ts";
 import { checkHost, checkPort, hostDefault, portOption } from "../binding.ts";
+import { routeSocketLimits } from "../limits.ts";
 import type { Listener } from "../transport.ts";
 import { ConnectionSet } from "./connection-set.ts";
 import { listenFailure } from "./failure.ts";
@@ -87,7 +88,7 @@ export async function listenHttp(
   const requestHandlers: RequestHandler[] = [];
   const upgradeHandlers: UpgradeHandler[] = [];
   // These have a set of their own, so that they cannot use up the room for the links of nodes.
-  const socketsOfRoutes = routes && new ConnectionSet(routes.timers);
+  const socketsOfRoutes = routes && new ConnectionSet(routes.timers, routeSocketLimits);
   const ports: Port[] = [];
 
   function takeRequest(

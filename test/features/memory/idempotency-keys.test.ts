@@ -5,9 +5,10 @@ import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { dayBytesMax } from "../../../src/features/memory/idempotency-keys.ts";
 import { shortenedKeysOf } from "../../../src/gateway/views/shortened-keys.ts";
 import { Entity } from "../../../src/state/entity.ts";
+import { bytesOfCall } from "../../../src/state/envelope/call-record.ts";
 import { DedupeTable } from "../../../src/state/envelope/dedupe.ts";
 import { dayName, idempotencyKeyMs } from "../../../src/state/envelope/day-records.ts";
-import { okOutcome } from "../../../src/state/envelope/outcome.ts";
+import { okOutcome, outcomeBytes } from "../../../src/state/envelope/outcome.ts";
 import { hybridTicksPerMs } from "../../../src/model/time.ts";
 import { committedEntity } from "../../simulation/judges/committed-entity.ts";
 import { openBank, prod } from "../bucket/bank.ts";
@@ -163,4 +164,5 @@ test("the stored user of an idempotency key is recognized", () => {
   const [, note] = Entity.decode("till/t", image).dedupe.dayRecords;
   const outcome = okOutcome(Uint8Array.from(Buffer.from("\xa3ann", "latin1")));
   assert.deepEqual([note!.caller, note!.path, note!.outcome], [dayName("=job-17"), "@", outcome]);
+  assert.equal(bytesOfCall(note!), outcomeBytes(outcome), "a user takes no room from other calls");
 });

@@ -36,6 +36,7 @@ const note = defineFunction({
     issue: (ctx) => (ctx.state.text.set(`${ctx.state.text.value}x`), ctx.state.text.value),
     now: (ctx) => ctx.now(),
     relay: (ctx) => ctx.get(stock, ctx.key).take(),
+    relayTwice: (ctx): Promise<void> => ctx.get(note, `${ctx.key} too`).relay(),
   },
   queries: {
     read: (ctx) => `${ctx.state.text.value} for ${ctx.caller.principal}`,
@@ -225,16 +226,22 @@ test("a route gets the inner refusal as the cause of a handler_error from any no
       const repeated = key.with({ idempotencyKey: "once" });
       return [
         await causeOf(key.relay()),
+        await causeOf(key.relayTwice()),
         await causeOf(repeated.relay()),
         await causeOf(repeated.relay()),
         await causeOf(key.relayed()),
         await causeOf(first(key.watch("relayed"))),
       ];
     });
-    assert.deepEqual(causes, Array(5).fill('handler_error failed_precondition {"left":0}'));
+    assert.deepEqual(causes, Array(6).fill('handler_error failed_precondition {"left":0}'));
     const key = cluster.client.get("note", `k${at}`);
-    const ofClient = [key.relay(), key.relayed(), first(key.watch("relayed"))].map(causeOf);
-    assert.deepEqual(await Promise.all(ofClient), Array(3).fill("handler_error"));
+    const ofClient = [
+      key.relay(),
+      key.relayTwice(),
+      key.relayed(),
+      first(key.watch("relayed")),
+    ].map(causeOf);
+    assert.deepEqual(await Promise.all(ofClient), Array(4).fill("handler_error"));
   }
 });
 
@@ -266,21 +273,23 @@ const trustedStream = async (ctx: RouteContext, request: Request) => {
   return new Response(values.pipeThrough(new TextEncoderStream()));
 };
 
-test("the end of a login ends the watches of the trusted ctx, even if auth now takes the user for a guest", async () => {
-  let askedCount = 0;
-  const { cluster, fetch } = await open(() =>
-    userNamed(++askedCount === 1 ? "ann" : `guest-${askedCount}`),
-  );
-  const reader = (await fetch(trustedStream)).body!.getReader();
-  await reader.read();
-  await cluster.time.sleep(61_000);
-  await assert.rejects(reader.read(), /another user/);
-});
+for (const header of ["authorization", "cookie", "x-api-key"]) {
+  test(`the end of a login by ${header} ends trusted watches, even if auth now takes the user for a guest`, async () => {
+    let askedCount = 0;
+    const { cluster, fetch } = await open(({ headers }) =>
+      userNamed(++askedCount === 1 && headers[header] ? "ann" : `guest-${askedCount}`),
+    );
+    const reader = (await fetch(trustedStream, "", { [header]: "Bearer t1" })).body!.getReader();
+    await reader.read();
+    await cluster.time.sleep(61_000);
+    await assert.rejects(reader.read(), /another user/);
+  });
+}
 
 test("a guest without credentials keeps a stream, although auth makes up a new id each time", async () => {
   let askedCount = 0;
   const { cluster, fetch } = await open(() => userNamed(`guest-${++askedCount}`));
-  const reader = (await fetch(trustedStream, "")).body!.getReader();
+  const reader = (await fetch(trustedStream, "", { cookie: "theme=dark" })).body!.getReader();
   await reader.read();
   await cluster.time.sleep(200_000);
   await cluster.client.get("note", "ann/1").write("two");

@@ -203,7 +203,6 @@ function expected(drawn: Case): Expected {
   const isPending = response === "pending";
   const failed = (status: number) =>
     response === "silent" || isPending ? [status, "cut"] : ["cut"];
-  const thrown = (code: unknown) => (isPending ? code : "ended");
   const whole = { outcomes: [200], isAborted: false, watch: "ended" };
   const byEnd = {
     completes: whole,
@@ -211,16 +210,16 @@ function expected(drawn: Case): Expected {
     leaves: {
       outcomes: undefined,
       isAborted: true,
-      watch: isJammed(drawn) ? undefined : thrown(DOMException.ABORT_ERR),
+      watch: isJammed(drawn) ? undefined : isPending ? DOMException.ABORT_ERR : "ended",
     },
     deadline: { outcomes: [504], isAborted: true, watch: "deadline_exceeded" },
     login: watches ? { outcomes: failed(500), isAborted: true, watch: "unauthenticated" } : whole,
     stop: {
       outcomes: isPending ? [503] : failed(503),
       isAborted: true,
-      watch: thrown("unavailable"),
+      watch: "unavailable",
     },
-    throws: { outcomes: isPending ? [500] : failed(500), isAborted: true, watch: "ended" },
+    throws: { outcomes: isPending ? [500] : failed(500), isAborted: true, watch: "cancelled" },
   };
   return byEnd[end];
 }

@@ -46,6 +46,13 @@ function keeping(errors: string[]): Logger {
   return logger;
 }
 
+/** Timers that run only when a test says so. */
+export function manualRounds() {
+  const due: (() => void)[] = [];
+  const after: Timers["after"] = (_, run) => (due.push(run), { cancel: () => undefined });
+  return { after, round: () => due.splice(0).forEach((run) => run()) };
+}
+
 interface SiteOptions extends Omit<NodeOptions<never>, "functions"> {
   readonly deadlineMs?: number | undefined;
   /** The size of the heap that the node believes to have. */

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, request as httpRequest, type IncomingMessage } from "node:http";
+import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
+import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
@@ -17,9 +19,10 @@ import {
   type RouteHandler,
 } from "../../../src/entry/main.ts";
 import { startNode } from "../../../src/entry/node.ts";
+import { RequestBody } from "../../../src/transport/node/request-body.ts";
 import { userNamed } from "../../support/user.ts";
 import { listen } from "../support/listen.ts";
-import { counter, foreign, serve, type Site } from "./serve.ts";
+import { counter, foreign, manualRounds, serve, type Site } from "./serve.ts";
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all!.some(({ address }) => address === "::1"),
@@ -168,6 +171,49 @@ test("a route that has answered gets the whole body or an error, but never a par
   await assert.rejects(late.text(), TypeError);
 });
 
+test("a body that has arrived whole can be read after its sender has hung up", async () => {
+  const read = Promise.withResolvers<string>();
+  await using site = await serve(async (request) => {
+    if (!request.signal.aborted) await once(request.signal, "abort");
+    read.resolve(request.text());
+    return new Response();
+  });
+  const socket = connect(Number(new URL(site.url).port), "127.0.0.1").resume();
+  socket.end("POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 6\r\n\r\nreport");
+  assert.equal(await read.promise, "report");
+});
+
+test("a route may look at the start of a body, answer, and then read the rest", async () => {
+  let body!: ReadableStream<Uint8Array>;
+  await using site = await serve(async (request) => {
+    body = request.body!;
+    const reader = body.getReader();
+    await reader.read();
+    reader.releaseLock();
+    return new Response(null, { status: 202 });
+  });
+  const sent = httpRequest(site.url, { method: "PUT" });
+  sent.write("one");
+  await once(sent, "response");
+  sent.end("two");
+  assert.equal(Buffer.concat(await Array.fromAsync(body)).toString(), "two");
+});
+
+test("a client that leaves during a large body that is whole aborts the signal", async () => {
+  let signal!: AbortSignal;
+  await using site = await serve((request) => {
+    signal = request.signal;
+    return new Response(new Uint8Array(64 * 2 ** 20));
+  });
+  await (await site.ask("/")).bytes();
+  await until("the first request is over", patienceMs, site.isIdle);
+  assert.equal(signal.aborted, false);
+  const [response] = (await once(httpRequest(site.url).end(), "response")) as [IncomingMessage];
+  response.destroy();
+  await until("the second request is over", patienceMs, site.isIdle);
+  assert.equal(signal.aborted, true);
+});
+
 test("a stream that is silent sends its headers, and the watches of a HEAD end with it", async () => {
   const ends: string[] = [];
   await using site = await serve((request, ctx) => {
@@ -211,6 +257,50 @@ test("a whole body leaves with its length, and no body differs from its announce
   assert.match(site.errors[0]!, /Content-Length is 3, but its body has at least 4 bytes/);
 });
 
+test("a stream that is longer than announced does not look complete, even to HTTP/1.0", async () => {
+  await using site = await serve(({ url }) => {
+    async function* chunks() {
+      yield await sleep(1, "ab");
+      yield await sleep(1, "cd");
+      if (url.endsWith("/long")) yield "ef";
+      if (url.endsWith("/broken")) throw await sleep(1, new Error("broken"));
+    }
+    const headers = url.endsWith("/broken") ? {} : { "content-length": "4" };
+    return new Response(ReadableStream.from(chunks()) as ReadableStream<never>, { headers });
+  });
+  assert.equal(await site.text("/"), "abcd");
+  await assert.rejects(site.text("/long"));
+  const socket = connect(Number(new URL(site.url).port), "127.0.0.1");
+  socket.write("GET /broken HTTP/1.0\r\nhost: localhost\r\n\r\n");
+  await assert.rejects(socket.toArray(), { code: "ECONNRESET" });
+});
+
+test("a body that is always ready leaves time for other work", async () => {
+  let hasOtherRun = false;
+  const pull = (source: ReadableStreamDefaultController) => {
+    setImmediate(() => (hasOtherRun = true));
+    if (hasOtherRun) source.close();
+    else source.enqueue("");
+  };
+  await using site = await serve(() => new Response(new ReadableStream({ pull })));
+  assert.equal(await site.text("/"), "");
+});
+
+test("a route may go on reading an upload for long after its response", async () => {
+  const { after, round } = manualRounds();
+  const source = new PassThrough();
+  const body = new RequestBody(source, { after });
+  const reader = body.stream.getReader();
+  body.finish();
+  for (let count = 0; count < 20; count++) {
+    source.write("more");
+    assert.equal((await reader.read()).value!.length, 4);
+    round();
+  }
+  for (let count = 0; count < 6; count++) round();
+  await assert.rejects(reader.read());
+});
+
 test("no retry is invited once a handler may have run", async () => {
   await using site = await serve(async ({ method }, ctx) => {
     await ctx.get(counter, "a")[method === "GET" ? "count" : "add"]();
@@ -221,9 +311,11 @@ test("no retry is invited once a handler may have run", async () => {
   assert.deepEqual([status, headers.get("retry-after")], [500, null]);
 });
 
-test("a stream tells nginx not to hold it back", async () => {
-  await using site = await serve(() => new Response(new ReadableStream()));
-  assert.equal((await site.ask("/")).headers.get("x-accel-buffering"), "no");
+test("a stream keeps its Latin-1 headers, and tells nginx not to hold it back", async () => {
+  const init = { headers: { "x-name": "résumé" } };
+  await using site = await serve(() => new Response(new ReadableStream(), init));
+  const { headers } = await site.ask("/");
+  assert.deepEqual([headers.get("x-name"), headers.get("x-accel-buffering")], ["résumé", "no"]);
 });
 
 test("a node that is short of memory refuses further event streams, but answers other requests", async (t) => {
@@ -292,7 +384,7 @@ function following(seen: string[]): RouteHandler {
       for await (const count of ctx.get(counter, "a").watch("count"))
         writer.write(String(count)).catch(() => undefined);
       seen.push("ended");
-    })();
+    })().catch(() => seen.push("threw"));
     return new Response(readable.pipeThrough(new TextEncoderStream()));
   };
 }
@@ -322,7 +414,8 @@ for (const way of ["the port", "node.fetch"]) {
     const reader = await open(site);
     await site.node.leave();
     await assert.rejects(reader.read());
-    await until("the signal is aborted", patienceMs, () => seen.includes("aborted"));
+    await until("the watch is over", patienceMs, () => seen.length === 2);
+    assert.deepEqual(seen, ["aborted", "threw"]);
   });
 }
 

@@ -9,10 +9,9 @@ import { WebSocket as Peer, type ClientOptions } from "ws";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import type { RouteHandler } from "../../../src/entry/main.ts";
-import type { Timers } from "../../../src/platform/platform.ts";
 import { maxFrameBytesDefault } from "../../../src/transport/limits.ts";
 import { userNamed } from "../../support/user.ts";
-import { counter, foreign, serve } from "./serve.ts";
+import { counter, foreign, manualRounds, serve } from "./serve.ts";
 
 const echo: RouteHandler = (request, ctx) => {
   const { socket, response } = ctx.upgrade(request);
@@ -42,13 +41,6 @@ async function refusalOf(url: string, options?: ClientOptions): Promise<string> 
     await once(dial(url, options).peer, "unexpected-response")
   )[1] as IncomingMessage;
   return `${response.statusCode} ${(await response.toArray()).join("")}`.trim();
-}
-
-/** Timers that run only when a test says so. Each round of the sockets' checks stands for a second. */
-function manualRounds() {
-  const due: (() => void)[] = [];
-  const after: Timers["after"] = (_, run) => (due.push(run), { cancel: () => undefined });
-  return { after, round: () => due.splice(0).forEach((run) => run()) };
 }
 
 test("text and bytes pass in order, and either side closes with its code and reason", async () => {
@@ -172,12 +164,38 @@ test("a message may have 16 MiB, and a larger one closes the socket with 1009", 
   assert.equal(await closed, "1009");
 });
 
+test("a large message may come in small fragments", async () => {
+  await using site = await serve(echo);
+  const { peer, opened, got } = dial(`${site.address}/chat`);
+  await opened();
+  for (let count = 1; count <= 2_000; count++)
+    peer.send("x".repeat(1_024), { fin: count === 2_000 });
+  assert.equal(((await got(1))[0] as string).length, 2_048_000);
+});
+
+test("a socket closes only after all that was sent before, and goes on while its peer reads", async () => {
+  const { after, round } = manualRounds();
+  const route: RouteHandler = (request, ctx) => {
+    const { socket, response } = ctx.upgrade(request);
+    for (let count = 0; count < 400; count++) socket.send("x".repeat(2 ** 17));
+    socket.close(1000);
+    return response;
+  };
+  await using site = await serve(route, { after });
+  const { peer, closed, messages } = dial(`${site.address}/chat`, { autoPong: false });
+  peer.on("message", () => messages.length % 4 === 0 && round());
+  assert.deepEqual([await closed, messages.length], ["1000", 400]);
+});
+
 test("the end of a login closes its socket with 1008, and a stop closes the others with 1001", async () => {
   const known = new Set(["ann", "bob"]);
-  const route: RouteHandler = async (request, ctx) => (
-    await ctx.authenticate(request),
-    echo(request, ctx)
-  );
+  const route: RouteHandler = async (request, ctx) => {
+    await ctx.authenticate(request);
+    const { socket, response } = ctx.upgrade(request);
+    socket.onmessage = () => socket.send("heard");
+    socket.onopen = () => Array.fromAsync(ctx.get(counter, "a").watch());
+    return response;
+  };
   const auth = ({ token = "" }) => (known.has(token) ? userNamed(token) : undefined);
   await using site = await serve(route, { auth });
   const [ann, bob] = [...known].map((name) =>
@@ -217,7 +235,7 @@ test("a peer that answers no ping is dropped, but a silent one that does is not"
   await using site = await serve(echo, { after });
   const [dead, alive] = [false, true].map((autoPong) => dial(`${site.address}/chat`, { autoPong }));
   await Promise.all([dead!.opened(), alive!.opened()]);
-  for (let count = 0; count < 40; count++) {
+  for (let count = 0; count < 100; count++) {
     round();
     // Once this has been answered, so has the node's ping.
     alive!.peer.ping();
