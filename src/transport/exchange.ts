@@ -3,6 +3,7 @@
  * for a node's ports, and one for `node.fetch`. Neither decides anything: the request's life does
  * (`gateway/routes/request-life.ts`).
  */
+import type { Timers } from "../platform/platform.ts";
 import type { ConnectionHandlers } from "./transport.ts";
 
 export interface Exchange {
@@ -35,6 +36,16 @@ export interface Exchange {
    * exchange, if the handshake is invalid or the sender has left.
    */
   upgrade(headers: Headers, handlers: SocketHandlers): SocketWire | undefined;
+}
+
+/** The routes of an application, as a node's ports see them. */
+export interface PortRoutes {
+  /** Whether a path and query on the node's own port are the application's. */
+  takes(target: string, isWebSocket: boolean): boolean;
+  /** Whether a path and query are those of a webhook, which is all that the routes leave on a port of their own. */
+  isWebhook(target: string): boolean;
+  answer(exchange: Exchange): void;
+  readonly timers: Timers;
 }
 
 export interface ResponseHead {

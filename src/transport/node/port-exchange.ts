@@ -16,16 +16,6 @@ import { RequestBody } from "./request-body.ts";
 import { socketServer } from "./socket-options.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
 
-/** The routes of an application, as a node's ports see them. */
-export interface PortRoutes {
-  /** Whether a path and query on the node's own port are the application's. */
-  takes(target: string, isWebSocket: boolean): boolean;
-  /** Whether a path and query are those of a webhook, which is all that the routes leave on a port of their own. */
-  isWebhook(target: string): boolean;
-  answer(exchange: Exchange): void;
-  readonly timers: Timers;
-}
-
 /** What accepting a WebSocket takes. */
 interface Upgrade {
   /** The bytes that have followed the request. */

@@ -11,17 +11,13 @@ import type { AddressInfo, Server } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Timers } from "../../platform/platform.ts";
 import { checkHost, checkPort, hostDefault, portOption } from "../binding.ts";
+import type { PortRoutes } from "../exchange.ts";
 import { routeSocketLimits } from "../limits.ts";
 import type { Listener } from "../transport.ts";
 import { ConnectionSet } from "./connection-set.ts";
 import { listenFailure } from "./failure.ts";
 import type { InheritedSocket } from "./inherited-socket.ts";
-import {
-  allowSlowUploads,
-  PortExchange,
-  responseToUpgrade,
-  type PortRoutes,
-} from "./port-exchange.ts";
+import { allowSlowUploads, PortExchange, responseToUpgrade } from "./port-exchange.ts";
 import { isEncrypted, isRelayed, refusalOf, type PortPolicy } from "./port-policy.ts";
 import { openPort, type Port } from "./port.ts";
 import type { Visits } from "./visits.ts";

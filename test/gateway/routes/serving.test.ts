@@ -10,6 +10,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
+import { cors } from "hono/cors";
+import { proxy } from "hono/proxy";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import {
@@ -430,6 +432,21 @@ test("a route can return what fetch has returned, and several cookies", async ()
     [await response.text(), response.headers.getSetCookie()],
     ["far", ["a=1", "b=2"]],
   );
+});
+
+test("hono/proxy passes a compressed answer through a middleware, whereas fetch gives a 500 with advice", async () => {
+  const packed = gzipSync("5".repeat(1_000));
+  const headers = { "content-encoding": "gzip", "content-length": packed.length };
+  using upstream = await listen(
+    createServer((_, response) => response.writeHead(200, headers).end(packed)),
+  );
+  const app = new Hono().use(cors());
+  app.get("/proxy", (c) => proxy(upstream.url, { signal: c.req.raw.signal }));
+  app.get("/fetch", () => fetch(upstream.url));
+  await using site = await serve(app.fetch);
+  assert.equal(await site.text("/proxy"), "5".repeat(1_000));
+  assert.equal((await site.ask("/fetch")).status, 500);
+  assert.match(site.errors[0]!, /hono\/proxy/);
 });
 
 test("a route's calls continue the trace of its request", async () => {
